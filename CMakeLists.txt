@@ -2,7 +2,7 @@ include(packaging/tools.cmake)
 drax_tool_check(CMake ${CMAKE_VERSION} ${CMAKE_COMMAND}) # says more than the next line would
 cmake_minimum_required(VERSION 4.4)
 set(DRAX_HOST_VERSION "${CMAKE_PROJECT_VERSION}") # for packaging/subproject.cmake
-project(drax VERSION 0.10.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
+project(drax VERSION 0.11.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
 drax_compiler_check(C)
 drax_compiler_check(CXX)
 

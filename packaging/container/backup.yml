@@ -30,7 +30,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: drax:0.10.0
+              image: drax:0.11.0
               imagePullPolicy: IfNotPresent
               command: [drax-cli, --timeout, 1m, backup, /var/backups/drax, --keep, "14"]
               env:

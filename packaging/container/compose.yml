@@ -3,7 +3,7 @@
 name: drax
 
 x-node: &node
-  image: drax:0.10.0
+  image: drax:0.11.0
   restart: unless-stopped
   environment:
     DRAX_PEER: drax1:2380,drax2:2380,drax3:2380

@@ -21,7 +21,7 @@ items:
           seccompProfile: {type: RuntimeDefault}
       containers: &containers
         - name: drax
-          image: drax:0.10.0
+          image: drax:0.11.0
           imagePullPolicy: IfNotPresent
           # The image has no sleep, so this waits for input that never comes.
           command: [drax-cli, shell]

@@ -45,7 +45,7 @@ spec:
           labelSelector: {matchLabels: {app: drax}}
       containers:
         - name: drax
-          image: drax:0.10.0
+          image: drax:0.11.0
           imagePullPolicy: IfNotPresent
           # Host names, because a pod gets a new IP address each time it starts. They include the
           # namespace, because credentials files pass them on to clients in other namespaces.
