@@ -81,8 +81,8 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   group-commit       how long the leader may wait to commit writes together      0
  *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s
  *   witness-dir     a directory outside `home`, for files that detect restores of it and a disk
- *                   that is not mounted, or none. By default, only the latter is detected, by a
- *                   file in ~/.local/state/drax
+ *                   that is not mounted, or none. Default: $XDG_STATE_HOME/drax or
+ *                   ~/.local/state/drax, where an unbound node notes only its disk
  *   log-level       error, warning, info or debug               info
  *
  * A name or value that is not right is told by drax_node_start. DRAX_ERR_NO_MEMORY. */

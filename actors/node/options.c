@@ -118,6 +118,9 @@ int node_options_settings(const drax_node_options_t *self, settings_t *out, char
     if (rc) /* a name that does not resolve yet is no mistake of the program's */
         return rc == DRAX_ENOTFOUND ? DRAX_ERR_UNAVAILABLE : DRAX_ERR_USAGE;
     out->no_tcp = self->unbound || self->route;
+    /* A witness keeps a restored node from voting, which matters only if it can have peers. */
+    if (self->unbound && !self->route && !out->witness_given)
+        out->witness_dir[0] = '\0';
     for (size_t i = 0; i < self->count; i++) /* its value cannot tell, because it has a default */
         if (strcasecmp(self->pairs[i].name, setting_name(SETTING_ACTORS)) == 0)
             ignored_warn(self, out, SETTING_ACTORS);

@@ -365,12 +365,10 @@ static void state_directory_find(char out[LIMIT_PATH_BYTES]) {
 
 static void witness_default(loading_t *self) {
     settings_t *settings = self->settings;
-    if (self->origins[SETTING_WITNESS_DIR] == ORIGIN_DEFAULT)
-        state_directory_find(settings->mount_notes);
-    else
-        memcpy(settings->mount_notes, settings->witness_dir, sizeof settings->mount_notes);
-    if (!self->embedded)
-        memcpy(settings->witness_dir, settings->mount_notes, sizeof settings->witness_dir);
+    settings->witness_given = self->origins[SETTING_WITNESS_DIR] != ORIGIN_DEFAULT;
+    if (!settings->witness_given)
+        state_directory_find(settings->witness_dir);
+    memcpy(settings->mount_notes, settings->witness_dir, sizeof settings->mount_notes);
 }
 
 /* Relative to the working directory, and without looking whether it exists. */

@@ -52,12 +52,13 @@ typedef struct settings {
     size_t peer_count;
     setting_listener_t addr_given; /* `addr` or its default, before the node chose its address */
     char etcd_wal_dir[LIMIT_PATH_BYTES]; /* etcd's --wal-dir as given, or ""; only for a takeover */
-    /* For store/home/mounts.h: `witness_dir`, whose default an embedded node uses only here. */
+    /* For store/home/mounts.h: `witness_dir`, whose default a node without peers uses only here. */
     setting_directory_t mount_notes;
     uint32_t name_rest_ms; /* a bootstrap waits until the followed name is unchanged for so long */
     bool no_tcp;           /* an embedded node is unbound, or its program carries its connections */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
+    bool witness_given;      /* `witness_dir` is no default */
     bool layout_given;       /* by --outer-dir, which only a supervisor may pass */
     int ready_fd;            /* -1: none */
     /* This node may be one of `peers`, and that would count; also after an error. Whether it is,
