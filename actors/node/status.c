@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "actors/node/internal.h"
-#include "broker/base/availability.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/base/standing.h"
@@ -17,9 +16,6 @@
 #define STATUS_POLL_MS 20u
 #define STATUS_TIMEOUT_MS 1000u
 #define NO_STATUS "cannot read the node's status: %s"
-#define UPGRADE_ADVICE                                                                             \
-    "; an upgrade is unfinished: when all nodes run this release, finish it from the "             \
-    "program or with drax-cli upgrade finish"
 
 constexpr uint64_t WARNING_PAUSE_MS = 30000;
 constexpr uint64_t LOOK_PAUSE_MAX_MS = 1000;
@@ -66,17 +62,6 @@ static void other_add(membership_t *self, const drax_field_t *member) {
              address);
 }
 
-/* A standby may ask the node of a process that runs 0.9.0, which reports no standing. */
-static standing_t standing_infer(const membership_t *self, const drax_field_t *status) {
-    const bool open = availability_is_open(availability_parse(slice_at(status, "availability")));
-    return standing_of(
-        &(standing_facts_t){.unlisted = !self->member,
-                            .votes = self->voter,
-                            .has_data = open,
-                            .keeps_up = open,
-                            .vote_wanted = !self->wanted || self->voters < self->wanted});
-}
-
 static void membership_read(membership_t *out, const drax_field_t *status) {
     const drax_field_t *members = drax_field_find(status, "members");
     *out = (membership_t){.standing = standing_parse(slice_at(status, "standing")),
@@ -92,8 +77,6 @@ static void membership_read(membership_t *out, const drax_field_t *status) {
             other_add(out, member);
         }
     }
-    if (out->standing == STANDING_END)
-        out->standing = standing_infer(out, status);
 }
 
 /* ---- waiting ---- */
@@ -140,7 +123,6 @@ static void status_explain(const settings_t *settings, const drax_field_t *statu
     int problem_size;
     const char *problem = text_of(status, "problem", &problem_size);
     const char *others = membership->others[0] ? membership->others : "none";
-    bool upgrade_due = drax_field_bool(drax_field_find(status, "upgrade_due"));
     if (membership->standing == STANDING_LEAVING)
         snprintf(out, size, "the node is stopping, and refuses calls%s",
                  membership->wanted ? ". While the quorum needs it, it waits for a new instance, "
@@ -166,9 +148,9 @@ static void status_explain(const settings_t *settings, const drax_field_t *statu
     else if (membership->wanted && membership->standing == STANDING_CATCHING_UP)
         snprintf(out, size, "the node is catching up with the leader (other voters: %s)", others);
     else
-        snprintf(out, size, "the node is a %s, and the cluster has %zu%s (%svoters: %s)%s",
+        snprintf(out, size, "the node is a %s, and the cluster has %zu%s (%svoters: %s)",
                  spare ? "spare" : "voter", membership->voters, wanted, spare ? "" : "other ",
-                 others, upgrade_due ? UPGRADE_ADVICE : "");
+                 others);
 }
 
 static bool client_read(const drax_field_t *status, size_t voters, char *out, size_t size) {
@@ -211,13 +193,12 @@ bool node_status_read(const settings_t *settings, const drax_field_t *status, si
     return standing_is_ready(membership.standing, membership.has_leader) && enough;
 }
 
-/* The node of a process that runs 0.9.0 does not report `has_data`. With too few voters, the data
- * may be that of a directory in the image, and a deploy must not replace the real fleet with it. */
+/* With too few voters, the data may be that of a directory in the image, and a deploy must not
+ * replace the real fleet with it. */
 static node_look_t data_look(const settings_t *settings, const drax_field_t *status) {
-    const drax_field_t *has_data = drax_field_find(status, "has_data");
     membership_t membership;
     membership_read(&membership, status);
-    if (!has_data || drax_field_bool(has_data))
+    if (drax_field_bool(drax_field_find(status, "has_data")))
         return voters_are_short(membership.voters, settings->voters) ? LOOK_UNKNOWN : LOOK_HAS_DATA;
     return membership.standing == STANDING_STARTING ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }

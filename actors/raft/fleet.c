@@ -18,12 +18,12 @@
 /* The leader chooses a step at most this often, because a busy node has very many turns. */
 #define STEP_MS 10u
 
-/* The bits of ADMIN_NOTICE's `flags`. Release 0.9.0 knows only the first two. */
+/* The bits of ADMIN_NOTICE's `flags`. */
 #define NOTICE_STOPPING 1u
 #define NOTICE_SOUND 2u
 #define NOTICE_WAITS 4u
 #define NOTICE_LAST_CALL 8u
-#define NOTICE_PAUSES 16u
+#define NOTICE_PAUSES 16u  /* always set, because a leader of 0.10.0 shrinks no fleet without it */
 #define NOTICE_RELEASE 32u /* the leader's answer, whose `token` is the member's boot */
 
 static const char RELEASED_TEXT[] = "the quorum does not need it";
@@ -35,15 +35,14 @@ static seats_notice_t notice_own(const raft_actor_t *self) {
                             .machine = self->options.machine,
                             .stop = self->fleet.stop,
                             .last_call = self->fleet.last_call_index != 0,
-                            .sound = raft_sound(self),
-                            .pauses = true};
+                            .sound = raft_sound(self)};
 }
 
 static uint64_t notice_flags(const seats_notice_t *notice) {
     return (notice->stop != SEATS_STAYS ? NOTICE_STOPPING : 0) |
            (notice->stop == SEATS_WAITS ? NOTICE_WAITS : 0) |
            (notice->last_call ? NOTICE_LAST_CALL : 0) | (notice->sound ? NOTICE_SOUND : 0) |
-           (notice->pauses ? NOTICE_PAUSES : 0);
+           NOTICE_PAUSES;
 }
 
 static seats_stop_t stop_read(uint64_t flags) {
@@ -113,7 +112,6 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
     if (stop > notice->stop) /* notices arrive in any order */
         notice->stop = stop;
     notice->last_call |= (message->admin.flags & NOTICE_LAST_CALL) != 0;
-    notice->pauses = (message->admin.flags & NOTICE_PAUSES) != 0;
     notice->sound = (message->admin.flags & NOTICE_SOUND) != 0;
     self->fleet.due_ms = now_ms;
 }

@@ -31,7 +31,7 @@ typedef struct census {
     size_t staying;    /* how many of them answer and are not stopping */
     size_t certain;    /* how many of those are certain (is_certain) */
     bool last_call;    /* some voter that answers has made its last call */
-    bool never_pauses; /* some voter that stays would serve with too few voters */
+    bool may_serve_on; /* some voter that stays may lack the setting, and then would not pause */
     bool lacks_notice; /* some member answers, but has sent no notice */
     bool notice_due;   /* some voter has not yet had the time to send one */
     choice_t stopping; /* the voter to remove */
@@ -109,7 +109,7 @@ static void voter_count(census_t *census, const seats_facts_t *facts,
         const bool certain = is_certain(facts, member);
         census->staying++;
         census->certain += certain;
-        census->never_pauses |= !member->notice.pauses;
+        census->may_serve_on |= !member->notice.voters;
         if (!member->leader)
             choice_offer(&census->follower, member->id,
                          (is_beside_voter(facts, member) ? FOLLOWER_CROWDED : 0) |
@@ -179,7 +179,7 @@ static seats_step_t stopping_step(const census_t *census, seats_reason_t reason)
 /* Whether the quorum is about to end with a voter that nobody has replaced. */
 static bool must_shrink(const census_t *census) {
     return census->last_call && 2 * census->staying <= census->voters && census->certain &&
-           !census->never_pauses;
+           !census->may_serve_on;
 }
 
 /* One of the voters that share a machine is demoted after this promotion, as an extra voter. */

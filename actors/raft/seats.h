@@ -47,7 +47,6 @@ typedef struct seats_notice {
     seats_stop_t stop;
     bool last_call; /* its stop-wait is nearly over, or over */
     bool sound;     /* it knows of no damage and no loss */
-    bool pauses;    /* with too few voters; release 0.9.0 would go on taking writes */
 } seats_notice_t;
 
 typedef struct seats_member {

@@ -85,7 +85,7 @@ void changes_add(web_t *self) {
         self->changes = json_array();
     for (size_t asked = 0; asked < count && clock_now_ms() < until_ms; asked++) {
         const size_t at = self->changes_turn++ % count;
-        if (json_at(json_array_get(members, at), "status.standing")) /* 0.9.0 has neither */
+        if (json_at(json_array_get(members, at), "status"))
             member_ask(self->changes, collector_client(self->collector, at));
     }
     (void) json_object_set(self->report, "changes", self->changes);

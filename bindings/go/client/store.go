@@ -78,7 +78,7 @@ func (c *Client) ExistsContext(ctx context.Context, key string, options ...Optio
 }
 
 // List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are from one
-// revision, unless they exceed 1 MiB and the node is of release 0.9.0 or cannot write to its disk.
+// revision, unless they exceed 1 MiB and the node cannot write to its disk.
 func (c *Client) List(directory string) ([]*store.KVPair, error) {
 	return c.ListContext(context.Background(), directory)
 }

@@ -14,7 +14,7 @@ import { count, duration, relative, size, utc } from "./text.js";
  * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
- *   commit: number, applied: number, version: string, node: number, standing?: string,
+ *   commit: number, applied: number, version: string, node: number, standing: string,
  *   vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
  *   unhealthy?: string, name?: string, learner?: string}} Member
@@ -91,7 +91,7 @@ function waitingWords({ status, obstacle }) {
   if (obstacle === undefined) return null;
   const why = obstacle && `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.`;
   const state = { starting: "is starting", seeking: "has not joined a cluster yet",
-    catching_up: "has not caught up with its cluster" }[status.standing ?? ""];
+    catching_up: "has not caught up with its cluster" }[status.standing];
   return state ? ["warn", `This node ${state}`, why] : ["bad", "This node is in no cluster", why];
 }
 

@@ -5,10 +5,10 @@ import { byId, html, patch } from "./dom.js";
 
 /** @typedef {import("./cluster.js").Member} Member */
 
-/** Where the member says that it stands. Release 0.9.0 does not say. @param {Member} member */
-export function standingOf({ status, learner, role }) {
+/** Where the member says that it stands. @param {Member} member */
+export function standingOf({ status }) {
   if (!status) return "unreachable";
-  const standing = status.standing?.replace("_", " ") ?? learner ?? role;
+  const standing = status.standing.replace("_", " ");
   return standing === "voter" && status.role === "leader" ? "leader" : standing;
 }
 

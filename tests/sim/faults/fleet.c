@@ -8,7 +8,6 @@
 #include "tests/sim/world/world_internal.h"
 
 #define FLEET_STEP_US 20000U
-#define EARLY_NOTICE_FLAGS 3U
 #define STOPS_APART_US 30000U /* the most between the signals of one FAULT_STOP_SEVERAL */
 
 /* ---- instances ---- */
@@ -34,22 +33,12 @@ void fleet_prepare(machine_t *self) {
     if (self->founds) /* it has no --peer */
         self->voters = 0;
     self->existing = schedule->existing && !self->founds && checks_cluster(self->world->checks);
-    const bool current = self->voters && !(schedule->early_slots >> self->slot & 1);
-    self->stop_wait_ms = current ? schedule->stop_wait_ms : 0;
+    self->stop_wait_ms = self->voters ? schedule->stop_wait_ms : 0;
     self->kernel = 0;
-    if (current && schedule->kernels)
+    if (self->voters && schedule->kernels)
         self->kernel =
             (uint32_t) stream_range(&self->world->fleet.random, 1, schedule->kernels + 1);
     name_enter(self);
-}
-
-/* Such a leader takes every stopping member for one that goes, so it releases nobody. */
-void fleet_notice_strip(const machine_t *receiver, message_t *message) {
-    if (message->kind != MESSAGE_ADMIN || message->admin.op != ADMIN_NOTICE ||
-        !(receiver->world->schedule->early_slots >> receiver->slot & 1))
-        return;
-    message->admin.flags &= EARLY_NOTICE_FLAGS;
-    message->admin.token = 0;
 }
 
 /* Starts an instance with an empty disk. NULL: no slot is free. */

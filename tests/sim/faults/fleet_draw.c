@@ -48,7 +48,7 @@ static void large_shape_draw(schedule_t *self) {
     if (!stream_chance(&random, LARGE_IN_1000))
         return;
     self->voters = self->other_voters = self->voters == 5 ? 5 : 3;
-    self->other_slots = self->early_slots = 0;
+    self->other_slots = 0;
     self->members_max = self->voters + 1 + (self->voters == 3 && stream_chance(&random, 250));
     const uint32_t clients = between(&random, 1, 3);
     self->nodes = MIN_OF(self->members_max + clients, WORLD_SLOTS - 2);
@@ -77,8 +77,6 @@ void fleet_shape_draw(schedule_t *self, uint32_t nodes) {
     self->reused = 500 * between(&random, 0, 2);
     self->stop_wait_ms = stream_chance(&random, 750) ? skewed(&random, 500, 8000) : 0;
     self->kernels = stream_chance(&random, 500) ? between(&random, 1, self->nodes + 1) : 0;
-    if (stream_chance(&random, 100))
-        self->early_slots = between(&random, 1, (1U << WORLD_SLOTS) - 1);
     if (!nodes)
         large_shape_draw(self);
 }
@@ -182,7 +180,7 @@ static void slow_disks_draw(schedule_t *self, stream_t *random) {
 static void deletion_draw(schedule_t *self, stream_t *random) {
     faults_drop(self, ALONE_ENDS_MS);
     self->formed = 1;
-    self->other_slots = self->early_slots = 0;
+    self->other_slots = 0;
     self->other_voters = self->voters;
     self->stop_wait_ms = SCHEDULE_PATIENT_MS;
     self->name_drops = self->named && stream_chance(random, 500);

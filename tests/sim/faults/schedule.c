@@ -437,7 +437,7 @@ bool schedule_is_orderly(const schedule_t *self) {
     for (size_t i = 0; i < self->count; i++) {
         const fault_t *fault = &self->faults[i];
         const bool stops = fault->kind == FAULT_STOP_SEVERAL && fault->other != SEVERAL_RESTART;
-        const bool waits = self->stop_wait_ms >= SCHEDULE_PATIENT_MS && !self->early_slots;
+        const bool waits = self->stop_wait_ms >= SCHEDULE_PATIENT_MS;
         /* A client instance can take a member's place only while that waits. */
         const bool needs_wait = fault->kind == FAULT_SLOW || self->members_max ||
                                 (stops && fault->other == SEVERAL_DELETED);

@@ -139,7 +139,6 @@ typedef struct schedule {
     uint32_t stop_wait_ms; /* the setting */
     uint32_t name_drops;   /* 1: the name lacks stopping nodes, and a bootstrap lets it rest */
     uint32_t kernels;      /* the nodes share so many machines; 0: they do not know theirs */
-    uint32_t early_slots;  /* these, as bits, know only the notices of release 0.9.0 */
     uint32_t members_max;  /* further nodes are client instances; 0: there are never so many */
     uint32_t reused;       /* so many of 1000 new instances get the address of a former one */
     uint32_t formed;       /* 1: faults begin when the cluster is whole; 0: at their time */

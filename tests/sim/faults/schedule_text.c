@@ -80,7 +80,6 @@ static const struct {
     {"stop_wait_ms", offsetof(schedule_t, stop_wait_ms)},
     {"name_drops", offsetof(schedule_t, name_drops)},
     {"kernels", offsetof(schedule_t, kernels)},
-    {"early_slots", offsetof(schedule_t, early_slots)},
     {"members_max", offsetof(schedule_t, members_max)},
     {"reused", offsetof(schedule_t, reused)},
     {"formed", offsetof(schedule_t, formed)},

@@ -166,7 +166,6 @@ static void letter_receive(process_t *self, letter_t *letter, uint64_t now_ms) {
         letter_open(letter, message);
         world->counts.messages++;
         message->actor = ACTOR_NONE; /* whatever it says, it is no actor of this node */
-        fleet_notice_strip(self->machine, message);
         message_trace(self, message);
         self->ops->receive(self->self, message, now_ms);
         break;

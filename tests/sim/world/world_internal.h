@@ -620,8 +620,6 @@ bool old_homes_begin(machine_t *machine, uint32_t after_ms, uint32_t down_ms);
 void fleet_prepare(machine_t *self);
 /* Its processes have ended after SIGTERM. True: it has gone for good. */
 bool fleet_retired(machine_t *self);
-/* Lets a notice say only what its receiver's release understands. */
-void fleet_notice_strip(const machine_t *receiver, message_t *message);
 /* A machine that moves may get the address of an instance that has gone. */
 void fleet_address_take(machine_t *self);
 /* The faults. False: not possible now. */

@@ -15,7 +15,7 @@ static seats_member_t member_of(char letter) {
                              .keeps_up = true,
                              .known_ms = SEATS_LEARNER_MS - 1,
                              .stop_ms = SILENT_MS,
-                             .notice = {.voters = 3, .sound = true, .pauses = true}};
+                             .notice = {.voters = 3, .sound = true}};
     switch (letter | ' ') {
     case 'v': /* as it should be */
         break;
@@ -41,9 +41,6 @@ static seats_member_t member_of(char letter) {
     case 't': /* its time is over */
         member.notice.stop = SEATS_GOES;
         member.notice.last_call = true;
-        break;
-    case 'e': /* of an earlier release */
-        member.notice.pauses = false;
         break;
     case 'u': /* its setting is unknown */
         member.notice = (seats_notice_t){0};
@@ -357,7 +354,14 @@ static void a_last_call_needs_a_sound_voter_that_stays(void **state) {
     STEP("CCC", NONE, 0);
     STEP("CCL", NONE, 0);
     STEP("CCU", NONE, 0);
-    STEP("CCE", NONE, 0);
+}
+
+/* Without the setting, it would go on taking writes with too few voters. */
+static void a_last_call_needs_a_notice_from_every_voter_that_stays(void **state) {
+    (void) state;
+    STEP("FCCCV", SHRINK, 2);
+    STEP("FCCCU", NONE, 0);
+    STEP("FCCCO", NONE, 0);
 }
 
 static void a_cluster_that_may_be_a_copy_does_not_grow(void **state) {
@@ -495,6 +499,7 @@ int main(void) {
         cmocka_unit_test(a_voter_that_goes_is_removed_before_one_that_waits),
         cmocka_unit_test(a_last_call_shrinks_the_voters_to_a_quorum_that_stays),
         cmocka_unit_test(a_last_call_needs_a_sound_voter_that_stays),
+        cmocka_unit_test(a_last_call_needs_a_notice_from_every_voter_that_stays),
         cmocka_unit_test(a_cluster_that_may_be_a_copy_does_not_grow),
         cmocka_unit_test(voters_spread_over_machines),
         cmocka_unit_test(spreading_ends_with_as_many_machines_as_possible),
