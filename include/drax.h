@@ -247,9 +247,8 @@ DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_
 /* list, range: reads all pages at the revision of the first. Pass 0 for the first page, and
  * drax_result_view of each page for the next one. A limit then applies to the pages together, so
  * lower it as they arrive. If the node no longer has the view, for example after a failover, the
- * call fails with DRAX_ERR_COMPACTED: start again. A node of release 0.9.0, or one whose disk is
- * full or has failed, gives no view, and reads each page at its current revision. DRAX_NO_VIEW is
- * the default. */
+ * call fails with DRAX_ERR_COMPACTED: start again. A node whose disk is full or has failed gives no
+ * view, and reads each page at its current revision. DRAX_NO_VIEW is the default. */
 DRAX_API void drax_options_view_set(drax_options_t *self, uint64_t view);
 
 /* Read the fields that the options below add to a result with drax_field_find. PROTOCOL.md has the
@@ -308,8 +307,8 @@ DRAX_API int drax_put(drax_t *self, const void *key, size_t key_size, const void
 /* value, index, revision. Adds `amount` to the decimal number in the key, in one step, and stores
  * the new number in `*sum`, which may be NULL. A missing key counts as 0. The key keeps its TTL or
  * lease, and a key that has neither gets the option ttl. DRAX_ERR_INVALID_ARGUMENT: the value is
- * not a 64-bit integer, or the sum would not be one. Until an upgrade from release 0.9.0 is
- * finished, the call repeats a compare-and-swap, and only a missing key gets the ttl. */
+ * not a 64-bit integer, or the sum would not be one. Below cluster version 6, the call
+ * repeats a compare-and-swap, and only a missing key gets the ttl. */
 DRAX_API int drax_add(drax_t *self, const void *key, size_t key_size, int64_t amount,
                       const drax_options_t *options, int64_t *sum, drax_result_t **out);
 
@@ -462,9 +461,9 @@ DRAX_API int drax_member_promote(drax_t *self, uint64_t id, const drax_options_t
 DRAX_API int drax_leader_transfer(drax_t *self, uint64_t id, const drax_options_t *options,
                                   drax_result_t **out);
 
-/* level. Finishes an upgrade: raises the cluster version, which enables the features of this
- * release. Afterwards no node can be downgraded. DRAX_ERR_INVALID_ARGUMENT if a member is
- * unreachable or runs an earlier release. */
+/* level. Raises the cluster version to the leader's newest, which a leader of this release also
+ * does by itself. Releases that lack that version cannot run afterwards. DRAX_ERR_INVALID_ARGUMENT
+ * if the version is lower, and a member is unreachable or lacks the newest. */
 DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 /* ---- users ---- */

@@ -325,8 +325,7 @@ DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t tim
 /* Writes one sentence about the node's state to `out`, which says why a wait above has timed out:
  * for example that a peer does not answer or has other secrets, that there is no quorum, or that
  * the node is still a learner. After a failure it is the reason for that failure. It also reports
- * a spare, and an unfinished upgrade. The text is for people, and may change between releases.
- * Takes up to a second. */
+ * a spare. The text is for people, and may change between releases. Takes up to a second. */
 DRAX_API void drax_node_explain(drax_node_t *self, char *out, size_t size);
 
 /* For an event loop, because it never waits. `status` is the result map of a `status` request to

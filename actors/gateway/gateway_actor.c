@@ -415,20 +415,6 @@ static void commits_await_turn(gateway_actor_t *self) {
     gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
-/* A fleet or an embedded store may have no operator who reads `status`. A node that is not ready
- * yet may still be replaying the membership from before the upgrade was finished. */
-static void upgrade_turn(gateway_actor_t *self) {
-    if (self->upgrade_checked || self->node.level < LEVEL_FLOOR || !gateway_ready(self))
-        return;
-    self->upgrade_checked = true;
-    if (self->node.members.level < LEVEL_LAST)
-        log_warning(self->node.options.log,
-                    "the upgrade is unfinished, so locks and counters work as in release 0.9.0. "
-                    "When all nodes run this release and you will not downgrade, run drax-cli "
-                    "upgrade finish, or call drax_upgrade_finish (Python: finish_upgrade, Go: "
-                    "FinishUpgrade)");
-}
-
 static bool is_drained(const gateway_actor_t *self) {
     return self->stop_over ||
            (pendings_count(self->pendings) == 0 && !pendings_unsent(self->pendings));
@@ -438,7 +424,6 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
     gateway_readiness_turn(self, now_ms);
-    upgrade_turn(self);
     gateway_local_turn(self);
     gateway_unknown_users_turn(&self->order);
     gateway_locks_turn(&self->locks, now_ms);

@@ -67,7 +67,6 @@ struct gateway_actor {
     const char *silence;   /* as last logged (probe_silence) */
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
-    bool upgrade_checked;  /* see upgrade_turn */
 
     buffer_t scratch, command;
 

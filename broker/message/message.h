@@ -31,16 +31,16 @@
  * What entries hold and come to, and what peers may say to each other, follows the level of the
  * cluster. It stands in the log, with the membership: 0 is that of release 0.1.0. A new cluster
  * begins at the highest; an older one stays where it is, so that the release before may come back,
- * until somebody raises it. Below LEVEL_FLOOR, entries are only replayed: a leader raises the level
- * to there by itself. Each level and what it brought: docs/internals/messages.md. */
+ * until somebody raises it. Up to 6, a leader does that by itself. Below LEVEL_FLOOR, entries are
+ * only replayed. Each level and what it brought: docs/internals/messages.md. */
 
-#define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
-#define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
-#define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
-#define CLUSTER_VERSION_5 5u  /* release 0.6.0: see docs/internals/messages.md */
-#define CLUSTER_VERSION_6 6u  /* release 0.10.0: the rules of locks, and the method add */
+#define LEVEL_BOUNDS 2u /* an entry has a work budget, and users share the pools of the state */
+#define CLUSTER_VERSION_3 3u          /* what release 0.4.0 changes in the effect of entries */
+#define CLUSTER_VERSION_4 4u          /* likewise for release 0.5.0 */
+#define CLUSTER_VERSION_5 5u          /* release 0.6.0: see docs/internals/messages.md */
+#define CLUSTER_VERSION_6 6u          /* release 0.10.0: the rules of locks, and the method add */
 #define LEVEL_FLOOR CLUSTER_VERSION_5 /* the lowest at which this release takes writes */
-#define LEVEL_LAST CLUSTER_VERSION_6 /* that this release knows */
+#define LEVEL_LAST CLUSTER_VERSION_6  /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_FLOOR << 32 | LEVEL_LAST)
@@ -91,7 +91,7 @@ bool member_is_reserved(const member_t *self);
 typedef struct config {
     uint64_t index;
     uint64_t level;
-    bool keyed; /* keys are on, for good: no listener is plain */
+    bool keyed;     /* keys are on, for good: no listener is plain */
     bool etcd_open; /* only with `keyed`, from version 4 on: the etcd port needs no logins */
     size_t count;
     member_t members[LIMIT_MEMBERS];
@@ -153,7 +153,7 @@ int entries_push(entries_t *self, const entry_t *entry); /* copies, sharing the 
 /* Fills the empty `self` with copies of as many leading `items` as fit into `max_bytes`, and with
  * at least one. DRAX_ENOMEM: it stays empty. */
 int entries_fill(entries_t *self, const entry_t *items, size_t count, uint64_t max_bytes);
-void entries_clear(entries_t *self);                     /* frees all */
+void entries_clear(entries_t *self); /* frees all */
 
 /* The first index of a run of entries that share a term; a list of these describes a whole log. */
 typedef struct term_run {
@@ -244,7 +244,7 @@ typedef enum {
      * whereas it would ignore a flag in KEY_ON, and lock the etcd clients out. */
     ADMIN_KEY_ON_KEEP_LOGINS,
     /* A member's notice, or the leader's release (actors/raft/fleet.c). id: the sender's setting
-     * `voters`; token: its machine. It has no result, and a leader before 0.9.0 drops it. */
+     * `voters`; token: its machine. It has no result. */
     ADMIN_NOTICE,
     /* addr: of a member that this new node can join through. It stays within the node. */
     ADMIN_INTRODUCE,
@@ -267,8 +267,8 @@ typedef enum {
 
 const char *message_kind_name(message_kind_t kind);
 const char *actor_name(actor_t actor);
-const char *raft_role_name(raft_role_t role); /* the protocol's: leader, follower, … */
-const char *raft_loss_name(raft_loss_t loss); /* likewise: none, possible, … */
+const char *raft_role_name(raft_role_t role);       /* the protocol's: leader, follower, … */
+const char *raft_loss_name(raft_loss_t loss);       /* likewise: none, possible, … */
 const char *learner_wait_name(learner_wait_t wait); /* likewise: contact, … */
 
 /* ---- bodies ---- */
@@ -283,7 +283,10 @@ typedef struct {
     FIELDS_OF_STAMP()
 } message_stamp_t;
 
-#define MESSAGE_ROW(number, id, body, ...) typedef struct { __VA_ARGS__ } message_##body##_t;
+#define MESSAGE_ROW(number, id, body, ...)                                                         \
+    typedef struct {                                                                               \
+        __VA_ARGS__                                                                                \
+    } message_##body##_t;
 #define MESSAGE_SAME(...)
 #define MESSAGE_BARE(...)
 #include "broker/message/kinds.h"

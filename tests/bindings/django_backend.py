@@ -83,15 +83,15 @@ class Backend(unittest.TestCase):
         with unittest.mock.patch.object(drax.Client, "pair", side_effect=AssertionError):
             self.assertEqual(self.cache.decr("n", 3), -2)
 
-    def test_incr_works_before_an_upgrade_is_finished(self) -> None:
+    def test_a_store_of_cluster_version_5_adds_integers_without_an_operator(self) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory())
         with tarfile.open(OLD_STORES) as archive:
             archive.extractall(folder, [each for each in archive if each.name.startswith("locks")])
         cache = DraxCache(f"{folder}/locks", {"OPTIONS": {"timeout": 60}})
         with cache.get_client() as db:
-            self.assertRaisesRegex(drax.Error, "upgrade finish", db.txn, then=[drax.txn.incr("n")])
             cache.set("n", 1)
             self.assertEqual((cache.incr("n"), cache.get("n")), (2, 2))
+            self.assertEqual(db.status()["level"], 6)
 
     def test_an_incr_that_always_loses_pauses_and_times_out(self) -> None:
         def overtaken(data: bytes) -> float:

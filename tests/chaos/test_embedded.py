@@ -71,7 +71,7 @@ class Administration(Embedded):
         host.stop()
         self.assertFalse([*host.home.glob("run/*.ipc")])
 
-    def test_an_old_store_rises_to_the_floor_and_no_further_by_itself(self) -> None:
+    def test_an_old_store_rises_to_version_6_by_itself(self) -> None:
         subprocess.run(["tar", "xzSpf", RELEASED_HOMES, "-C", self.home, "--no-same-owner",
                         "home-v4/native", "home-v4/drax.key"], check=True)
         key = f"{self.home}/home-v4/drax.key"
@@ -79,13 +79,9 @@ class Administration(Embedded):
         host = self.start(1, "key", key)
         host.line("explained")
         self.cli("put", "color", "red")
-        self.assertRegex(self.cli("status"), r"(?m)^level\t5$")
+        self.assertRegex(self.cli("status"), r"(?m)^level\t6$")
+        self.assertEqual(self.cli("upgrade", "finish"), "6\n")
         host.stop()
-        host = self.start(1, "key", key)
-        self.assertIn("an upgrade is unfinished", host.line("explained"))
-        self.cli("upgrade", "finish")
-        host.stop()
-        self.assertNotIn("upgrade", self.start(0, "key", key).line("explained"))
 
     def test_the_node_runs_without_its_socket(self) -> None:
         os.makedirs(f"{self.home}/run/local.ipc")

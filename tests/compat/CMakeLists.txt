@@ -38,12 +38,10 @@ foreach(release ${releases})
   endif()
 endforeach()
 
-set(latest 0.9.0) # tests/monitor uses its programs too
+set(latest 0.10.0) # tests/monitor uses its programs too
 
-drax_compat_test(${latest} mixed test_unfinished test_upgrade test_actors_mix)
+drax_compat_test(${latest} mixed test_downgrade test_upgrade test_actors_mix)
 drax_compat_test(${latest} locks test_locks_and_counters)
-# This needs a release with an older cluster version than the present build.
-drax_compat_test(${latest} refusal test_refusal)
 
 drax_compat_test(${latest} rolling test_rolling)
 drax_tests_set(compat_${latest}_rolling LONGER COST 30 RUN_SERIAL ON)
@@ -53,12 +51,9 @@ drax_compat_test(${latest} voters test_voters)
 drax_compat_test(${latest} securing test_securing)
 drax_tests_set("compat_${latest}_(voters|securing)" ${DRAX_MAY_SKIP})
 
-# The data with the lowest and the highest cluster version that a leader raises by itself.
-foreach(data 0.1.0 0.5.0)
-  drax_compat_test(${latest} floor_${data} checker.test_floor
-                   ENVIRONMENT DRAX_COMPAT_RELEASE=${data})
-  drax_tests_set(compat_${latest}_floor_${data} RESOURCE_LOCK released_ports)
-endforeach()
+# The data with the lowest cluster version.
+drax_compat_test(${latest} floor checker.test_floor ENVIRONMENT DRAX_COMPAT_RELEASE=0.1.0)
+drax_tests_set(compat_${latest}_floor RESOURCE_LOCK released_ports)
 
 # Release 0.3.0 writes states that need a conversion.
 drax_compat_test(0.3.0 convert test_convert)

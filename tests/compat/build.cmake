@@ -6,7 +6,7 @@ file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_LIST_DIR}/releases/${RELEASE}/source.
 set(sources ${TOP}/drax-${RELEASE})
 set(targets draxd drax_cli)
 if(NOT RELEASE VERSION_EQUAL 0.3.0) # the conversion tests open no other port
-  list(APPEND targets drax_etcd drax_web)
+  list(APPEND targets drax_etcd drax_web drax_client drax_node)
 endif()
 
 # No warnings, because newer compilers may have new ones. No optimization, to build quickly.

@@ -1,5 +1,6 @@
-"""A cluster of the release in DRAX_RELEASED is upgraded, downgraded, and upgraded for good, while
-the drax-cli of both releases holds locks, waits for them, and counts."""
+"""A cluster of the release in DRAX_RELEASED at cluster version 5 is upgraded, which changes the
+rules of locks, and downgraded, while the drax-cli of both releases holds locks, waits for them, and
+counts."""
 
 import os
 import subprocess
@@ -7,7 +8,7 @@ import threading
 from pathlib import Path
 
 from harness import BIN, PATIENCE_S, Process, environment, wait_until
-from test_rolling import NEWEST, PATIENCE, RELEASED, RollingTestCase
+from test_rolling import NEWEST, PATIENCE, RELEASED, RollingTestCase, old_store_unpack
 
 ROUNDS_BETWEEN = 2  # of each worker, after each step
 PAUSE_S = 0.1
@@ -62,7 +63,8 @@ class LocksAndCounters(RollingTestCase):
         locks = self.members[0].call("lock_list", "long", False)["locks"]
         return [party for lock in locks for party in (lock["holder"], *lock["waiters"])]
 
-    def test_there_and_back_and_finished(self) -> None:
+    def test_there_and_back(self) -> None:
+        old_store_unpack(self.members[0].home)
         self.start(RELEASED, RELEASED, RELEASED)
         self.loaded = self.members
         first, folder = self.members[0], Path(self.directory())
@@ -77,15 +79,10 @@ class LocksAndCounters(RollingTestCase):
         waiter = self.own(Process(self.cli(BIN, "lock", "long", TTL)))
         token = first.call("get", "long")["lease"]
 
-        self.all_change(BIN)
         self.fails("UNKNOWN_METHOD", first.call, "add", "count", "1")
-        self.fails("INVALID_ARGUMENT", first.call, "lock", "early", ttl_ms=1000, pid=1)
-        self.all_change(RELEASED)
         self.all_change(BIN)
-        self.assertEqual(first.call("upgrade_finish")["level"], NEWEST)
-        self.progress()
-        self.change(first, BIN)
-        self.progress()
+        wait_until(lambda: first.status()["level"] == NEWEST, PATIENCE_S, "the raise")
+        self.all_change(RELEASED)
 
         self.assertEqual(first.call("get", "long")["lease"], token)
         self.assertEqual(len(self.parties()), 2)

@@ -22,6 +22,7 @@ NEWEST = 6  # the cluster version of the present build
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
+OLD_STORES = pathlib.Path(__file__).resolve().parent / "releases/0.10.0/home-v10.tar.gz"
 PATIENCE = "--timeout=30s"  # as an import has by itself
 
 
@@ -37,6 +38,13 @@ def released_run(program: str, *words: str) -> str:
 
 def released_version() -> str:
     return released_run("draxd", "--version").split()[-1]
+
+
+def old_store_unpack(home: str) -> None:
+    """A single store at cluster version 5, which release 0.10.0 leaves at that version."""
+    os.makedirs(home, mode=0o700, exist_ok=True)
+    subprocess.run(["tar", "xzSf", OLD_STORES, "--no-same-owner", "--strip-components=1",
+                    "-C", home, "locks"], check=True)
 
 
 class Member(Node):

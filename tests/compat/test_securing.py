@@ -1,5 +1,5 @@
 """A cluster of the release in DRAX_RELEASED serves other machines without a cluster secret. It is
-upgraded and then secured by the steps in UPGRADING.md, and no write of its old client fails.
+upgraded and then secured by the steps in SECURITY.md, and no write of its old client fails.
 
 It needs a process of its own, because it enters a network namespace."""
 
@@ -59,7 +59,7 @@ class Securing(DraxTestCase):
         cluster.nodes = self.members
         for member in self.members:
             member.bin, member.peers = RELEASED, cluster.addrs()
-            member.env["DRAX_OPEN"] = "on"  # the first step, which the earlier release must accept
+            member.env["DRAX_OPEN"] = "on"
             member.start(wait=False)
         cluster.voters_wait(3)
         self.addrs = ",".join(cluster.addrs())

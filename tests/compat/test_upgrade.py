@@ -1,5 +1,5 @@
-"""Until an upgrade is finished, every entry does what it did in the release whose programs are in
-DRAX_RELEASED, and that release can come back."""
+"""Every entry does what it did in the release whose programs are in DRAX_RELEASED, and that release
+can come back."""
 
 from __future__ import annotations
 
@@ -109,22 +109,18 @@ class Upgrade(RollingTestCase):
         """Each release leads the other, and the earlier one opens what this one has written."""
         self.start(RELEASED, RELEASED, RELEASED)
         first, second, third = self.members
-        before = {first.status()["level"]}
         self.last_id = self.write(first, "lease_grant", LONG_MS)["lease"]
         for member, folder in (first, BIN), (second, BIN), (third, BIN), (first, RELEASED):
             self.change(member, folder)
             self.lead(member)
-            self.assertEqual(self.levels(), before)
+            self.assertEqual(self.levels(), {NEWEST})
             for each in self.members:
                 self.ids_continue(each)
             self.trees_delete(member)
             self.large_values_read(member)
             self.states_agree()
         self.assertFalse(first.logged("snapshot installed"))
-        if before == {NEWEST}:
-            self.assertEqual(self.finish(), (0, FINISHED))
-        else:
-            self.assertNotEqual(self.finish()[1], FINISHED)
+        self.assertEqual(self.finish(), (0, FINISHED))
         self.change(first, BIN)
         self.assertEqual(self.finish(), (0, FINISHED))
         self.ids_continue(first)

@@ -1,21 +1,17 @@
 """A cluster of the release in DRAX_RELEASED becomes a fleet as FLEET-DETAILS.md says, and goes
-back to that release. A fleet of that release is upgraded by a deploy, and goes back. Clients write
-throughout, and their history must be linearizable. In those two deploys, no call may fail at an
-instance that stays.
+back to that release. Clients write throughout, and their history must be linearizable.
 
 It needs a process of its own, because it enters a network namespace."""
 
 import contextlib
 import os
 import signal
-import threading
 import unittest
-from collections.abc import Callable
 from typing import Any
 
 import network
-from fleet import STATUS_S, Fleet, Instance, member_ids, voter_ids
-from fleet_load import CALL_S, FleetTestCase
+from fleet import STATUS_S, Instance, member_ids, voter_ids
+from fleet_load import FleetTestCase
 from harness import DRAXD
 from test_rolling import RELEASED, released_version
 from wire import Client, NoAnswer, RpcError
@@ -36,7 +32,7 @@ class Server(Instance):
     def argv(self, *_: str) -> list[str]:
         settings = self.settings | {"home": self.home, "addr": self.addr}
         flags = [f"--{name}={value}" for name, value in settings.items()]
-        return ["env", "DRAX_OPEN=on", *self.command, *flags]  # 0.9.0 would refuse --open
+        return [*self.command, "--open=on", *flags]
 
     def client(self, **options: Any) -> Any:
         return Client(self.addr, **options)
@@ -52,29 +48,6 @@ class Server(Instance):
             awaited = member_ids if "voters" in self.settings else voter_ids
             return status["node"] in awaited(status)
         return False
-
-
-class Caller(threading.Thread):
-    """Writes and reads at one instance until it is stopped, without repeating a request. Each
-    instance has its own, because the last call at one that stops may wait for its timeout."""
-
-    def __init__(self, fleet: Fleet, server: Instance, ending: threading.Event) -> None:
-        super().__init__(daemon=True)
-        self.fleet, self.server, self.ending = fleet, server, ending
-        self.calls = 0
-        self.failures: list[str] = []
-
-    def run(self) -> None:
-        server = self.server
-        while not self.ending.wait(0.01) and server in self.fleet.running:
-            try:
-                with server.connect() as client:
-                    client.call("put", "called", server.name, timeout=CALL_S)
-                    client.call("get", "called", timeout=CALL_S)
-            except (RpcError, NoAnswer) as error:
-                if server in self.fleet.running:
-                    self.failures.append(f"{server.name}: {error!r}")
-            self.calls += 1
 
 
 class Adoption(FleetTestCase):
@@ -109,41 +82,17 @@ class Adoption(FleetTestCase):
         for server in fleet.running:
             self.assertEqual(server.status()["version"], released_version())
 
-    def test_a_fleet_is_deployed_there_and_back(self) -> None:
-        fleet, old = self.fleet_new(VOTERS), os.path.join(RELEASED, "draxd")
-        fleet.launch([self.server(old) for _ in range(VOTERS)])
-        fleet.settled_wait()
-        self.clients_start(lockers=0)
-        callers: list[Caller] = []
-
-        def call(server: Instance) -> None:
-            caller = Caller(fleet, server, self.record.ending)
-            caller.start()
-            callers.append(caller)
-            self.threads.append(caller)
-            fleet.wait(lambda: caller.calls > 0, f"a call at {server.name}")
-
-        for server in fleet.running:
-            call(server)
-        for program in DRAXD, old:
-            self.deploy(program, on_ready=call)
-            versions = {server.status()["version"] for server in fleet.running}
-            self.assertEqual(released_version() in versions, program == old)
-        self.clients_end()
-        self.assertEqual([each for caller in callers for each in caller.failures], [])
-
     def server(self, program: str) -> Instance:
         server = self.fleet.create("draxd", Server)
         server.command = [program]
         return server
 
-    def deploy(self, program: str, on_ready: Callable[[Instance], None] = lambda _: None) -> None:
+    def deploy(self, program: str) -> None:
         """Replaces one instance at a time with one that has a new address and an empty disk."""
         fleet = self.fleet
         for server in fleet.running:
             (new,) = fleet.launch([self.server(program)])
             fleet.wait(lambda: fleet.is_ready(new), f"{new.name} to be ready")
-            on_ready(new)
             self.retire(server)
 
     def listed(self, servers: list[Instance]) -> dict[str, str]:

@@ -180,8 +180,6 @@ class Doctor(KeyedTestCase):
         self.assertIn(old.call("ping")["version"], self.finds(("release", old)))
         old.draxd = cluster.nodes[1].draxd
         old.restart()
-        self.assertIn("upgrade finish", self.finds(("level", None)))
-        self.assertEqual(cli_run("upgrade", "finish", endpoints=old.addr)[0], 0)
         self.finds()
 
     def test_two_homes_of_three_are_lost(self) -> None:

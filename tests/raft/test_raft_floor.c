@@ -1,4 +1,4 @@
-/* test_raft_floor.c: a cluster whose version is below LEVEL_FLOOR, as earlier releases leave it. */
+/* test_raft_floor.c: a cluster whose version is below 6, as earlier releases leave it. */
 #include "actors/raft/core/internal.h"
 #include "broker/error.h"
 #include "tests/raft/core_helper.h"
@@ -8,7 +8,7 @@
 #define NOOP (CORE_LAST + 1)
 
 /* Node 1 leads three voters, and knows only that node 2 has its no-op. It is of a later release, so
- * that the floor differs from the highest version. */
+ * that version 6 is not the highest that it knows. */
 static raft_t *old_leader(void) {
     raft_t *core = core_leader(3);
     core->log.configs[0].level = OLD;
@@ -24,13 +24,13 @@ static void peer_speaks(raft_t *core, uint64_t peer, uint64_t levels) {
     core_write(core);
 }
 
-/* Node 2 is of release 0.9.0. Node 3 speaks `levels`, or is silent if that is 0. */
+/* Node 2 is of release 0.10.0. Node 3 speaks `levels`, or is silent if that is 0. */
 static void time_passes(raft_t *core, uint64_t ms, uint64_t levels) {
     for (uint64_t end_ms = core->now_ms + ms; core->now_ms < end_ms;) {
         raft_tick(core, core->now_ms + RAFT_HEARTBEAT_MS);
         if (levels)
             peer_speaks(core, 3, levels);
-        peer_speaks(core, 2, CLUSTER_VERSION_5);
+        peer_speaks(core, 2, LEVELS_SPOKEN);
     }
 }
 
@@ -41,13 +41,13 @@ static int propose(raft_t *core) {
     return rc;
 }
 
-static void the_version_rises_to_the_floor_once_all_have_answered(void **state) {
+static void the_version_rises_to_6_once_all_have_answered(void **state) {
     (void) state;
     raft_t *core = old_leader();
     peer_speaks(core, 2, LEVELS_SPOKEN + 1);
     assert_int_equal(raft_config(core)->level, OLD);
     peer_speaks(core, 3, LEVELS_SPOKEN + 1);
-    assert_int_equal(raft_config(core)->level, LEVEL_FLOOR);
+    assert_int_equal(raft_config(core)->level, CLUSTER_VERSION_6);
     assert_int_equal(raft_config(core)->count, 3);
     assert_int_equal(propose(core), 0);
     core_write(core);
@@ -64,7 +64,7 @@ static void a_silent_member_is_awaited_for_one_election_timeout(void **state) {
     time_passes(core, RAFT_ELECTION_TIMEOUT_MS - RAFT_HEARTBEAT_MS, 0);
     assert_int_equal(raft_config(core)->level, OLD);
     time_passes(core, RAFT_HEARTBEAT_MS, 0);
-    assert_int_equal(raft_config(core)->level, LEVEL_FLOOR);
+    assert_int_equal(raft_config(core)->level, CLUSTER_VERSION_6);
     raft_destroy(&core);
 }
 
@@ -83,7 +83,21 @@ static void a_member_that_lacks_the_floor_holds_everything_up(void **state) {
     assert_int_equal(raft_member_remove(core, 3, &index), DRAX_EPENDING);
     assert_int_equal(raft_last_index(core), NOOP);
     peer_speaks(core, 3, LEVELS_SPOKEN);
+    assert_int_equal(raft_config(core)->level, CLUSTER_VERSION_6);
+    raft_destroy(&core);
+}
+
+static void at_the_floor_writes_go_on_until_the_version_can_rise(void **state) {
+    (void) state;
+    raft_t *core = old_leader();
+    core->log.configs[0].level = LEVEL_FLOOR;
+    assert_int_equal(propose(core), 0);
+    time_passes(core, 10 * (uint64_t) RAFT_ELECTION_TIMEOUT_MS, LEVEL_FLOOR);
     assert_int_equal(raft_config(core)->level, LEVEL_FLOOR);
+    assert_int_equal(propose(core), 0);
+    peer_speaks(core, 3, LEVELS_SPOKEN);
+    assert_int_equal(raft_config(core)->level, CLUSTER_VERSION_6);
+    assert_int_equal(propose(core), 0);
     raft_destroy(&core);
 }
 
@@ -97,7 +111,7 @@ static void the_version_rises_only_after_the_noop_is_committed(void **state) {
     assert_int_equal(raft_config(core)->level, OLD);
     core_acknowledge(core, 2, NOOP);
     core_write(core);
-    assert_int_equal(raft_config(core)->level, LEVEL_FLOOR);
+    assert_int_equal(raft_config(core)->level, CLUSTER_VERSION_6);
     raft_destroy(&core);
 }
 
@@ -114,9 +128,10 @@ static void a_follower_forwards_nothing_below_the_floor(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_version_rises_to_the_floor_once_all_have_answered),
+        cmocka_unit_test(the_version_rises_to_6_once_all_have_answered),
         cmocka_unit_test(a_silent_member_is_awaited_for_one_election_timeout),
         cmocka_unit_test(a_member_that_lacks_the_floor_holds_everything_up),
+        cmocka_unit_test(at_the_floor_writes_go_on_until_the_version_can_rise),
         cmocka_unit_test(the_version_rises_only_after_the_noop_is_committed),
         cmocka_unit_test(a_follower_forwards_nothing_below_the_floor),
     };

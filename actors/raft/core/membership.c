@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
 
 bool raft_below_floor(const raft_t *self) {
     return raft_config(self)->level < levels_lowest(self->options.levels);
@@ -319,13 +320,16 @@ int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
     return change_append(self, config, index);
 }
 
-/* A silent member is not awaited, because a cluster must start with a mere quorum. A member that
+/* Every release that may run beside this one knows version 6, so that raise prevents no downgrade.
+ * A later version waits for raft_upgrade.
+ *
+ * A silent member is not awaited, because a cluster must start with a mere quorum. A member that
  * responds must speak the level, because its release could not read the entry. A new leader takes
  * every member for responding, so each has an election timeout to tell what it speaks. */
 void membership_floor_raise(raft_t *self) {
-    if (!raft_below_floor(self) || raft_change_pending(self))
+    uint64_t level = MIN_OF(levels_highest(self->options.levels), CLUSTER_VERSION_6), index;
+    if (raft_config(self)->level >= level || raft_change_pending(self))
         return;
-    uint64_t level = levels_lowest(self->options.levels), index;
     for (size_t i = 0; i < self->leading.peer_count; i++) {
         const progress_t *peer = &self->leading.peers[i];
         if (peer_heard(self, peer->id, self->options.election_timeout_ms) &&

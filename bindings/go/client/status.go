@@ -65,8 +65,8 @@ func (c *Client) RemoveMember(ctx context.Context, id uint64) error {
 	return err
 }
 
-// FinishUpgrade enables the features of this release, once all members run it. Afterwards no node
-// can be downgraded.
+// FinishUpgrade raises the cluster version, which a leader of this release also does by itself.
+// Releases that lack that version cannot run afterwards.
 func (c *Client) FinishUpgrade(ctx context.Context) error {
 	_, err := c.call(ctx, libdrax.Request{Method: "upgrade_finish", Kind: libdrax.Once})
 	return err

@@ -575,7 +575,7 @@ def remove_member(self: Store, member: int, *, timeout: float | None = None) -> 
 
 
 def finish_upgrade(self: Store, *, timeout: float | None = None) -> Steps[int]:
-    """Raises the cluster version, and returns it. Afterwards no node can be downgraded."""
+    """Raises the cluster version, and returns it. A leader of this release does so by itself."""
     return (yield from self._engine.call("upgrade_finish", lib.DRAX_ONCE, [], timeout))["level"]
 
 

@@ -82,10 +82,10 @@ const command_t commands_cluster[] = {
     {"upgrade finish",
      "",
      "Finishes an upgrade and enables new features",
-     "Run this after all nodes run the new release. It raises the cluster version,\n"
-     "which enables the new features, and prints that version. Afterwards you cannot\n"
-     "downgrade to the previous release. The field upgrade_due of `status` shows\n"
-     "whether this command is needed.\n",
+     "Raises the cluster version to the leader's newest, which enables\n"
+     "its features, and prints that version. Releases that lack the version cannot\n"
+     "run afterwards. A leader of this release raises the version by itself, so you\n"
+     "need this command only if the field upgrade_due of `status` stays true.\n",
      0,
      0,
      {{0}},

@@ -1,5 +1,5 @@
-/* fallback.h: what a call does when a node of release 0.9.0, or a cluster whose upgrade is not
- * finished, refuses its request as too new.
+/* fallback.h: what a call does when a node refuses its request as too new. A cluster stays at
+ * version 5 for as long as release 0.10.0 leads it.
  *
  * Such a refusal comes from the gateway, so nothing was applied or stored. The fallbacks are chosen
  * by the method's name, and work from the encoded request. So they serve every interface and

@@ -17,7 +17,7 @@ from checker.release import MemberNode, OldNode, PythonNode, TakenOverNode
 from checker.release import draxd_run, facts_of, health_wait, listens, member_copy, recorded, start
 from harness import BIN, PATIENCE_S, cli_run, wait_until
 
-FLOOR = 5  # a leader raises any lower cluster version to this one
+NEWEST = 6  # a leader raises any lower cluster version to this one
 
 
 def digests_at_one_index(nodes: list[OldNode]) -> set[int]:
@@ -69,11 +69,9 @@ class DataTestCase(Members):
             self.assertEqual(hashlib.sha256(b"".join(lines)).hexdigest(), facts["export"])
 
     def identity_check(self, node: OldNode, facts: Facts) -> None:
-        """Among other things, a cluster version above the floor waits for `upgrade finish`."""
-        wait_until(lambda: node.status()["level"] >= FLOOR, PATIENCE_S, f"cluster version {FLOOR}")
+        wait_until(lambda: node.status()["level"] == NEWEST, PATIENCE_S, "the raise")
         then = {name: facts[name] for name in ("cluster", "members") if name in facts}
-        then.update(level=max(facts["level"], FLOOR), problem=None,
-                    keys="on" if node.keyed else "none")
+        then.update(upgrade_due=False, problem=None, keys="on" if node.keyed else "none")
         status = node.status()
         self.assertTrue(fits(then, status, 0), f"{status}, and was {then}")
 
@@ -111,7 +109,7 @@ class DataTestCase(Members):
         nested = facts.get("nested") or node.name == facts.get("joins")
         home = Path(node.home, "member/snap/db" if nested else "")
         version = (home / "identity").read_text(encoding="utf-8").split()[1]
-        self.assertGreaterEqual(int(version), max(facts["level"], FLOOR), node.name)
+        self.assertEqual(int(version), NEWEST, node.name)
         if isinstance(node, (TakenOverNode, MemberNode)):
             self.assertEqual(Path(node.home, "member").is_file(), not nested, node.name)
 

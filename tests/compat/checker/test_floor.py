@@ -1,13 +1,15 @@
-"""A leader of the present build raises an old cluster version to the floor by itself.
+"""A leader of the present build raises the cluster version from the floor to 6 by itself.
 
 The cluster has the data of DRAX_COMPAT_RELEASE. It first runs the programs in DRAX_RELEASED, which
-keep the version, because unpacked directories count as copies until they have all met."""
+raise the version only to the floor. Until then, the unpacked directories count as copies."""
 
 import os
 
 from checker.release import OldNode, facts_of, start
-from checker.test_data import FLOOR, DataTestCase, digests_at_one_index
+from checker.test_data import DataTestCase, digests_at_one_index
 from harness import DRAXD, PATIENCE_S, put_until_done, wait_until
+
+FLOOR = 5
 
 
 def lead(node: OldNode) -> None:
@@ -24,8 +26,8 @@ class Floor(DataTestCase):
         for node in self.three:
             node.draxd = os.path.join(os.environ["DRAX_RELEASED"], "draxd")
         start(self.three)
-        self.assertLess(self.facts["level"], FLOOR)
-        self.assertEqual({node.status()["level"] for node in self.three}, {self.facts["level"]})
+        wait_until(lambda: {node.status()["level"] for node in self.three} == {FLOOR}, PATIENCE_S,
+                   f"cluster version {FLOOR}")
 
     def upgrade(self, nodes: list[OldNode]) -> None:
         for node in nodes:
@@ -53,7 +55,7 @@ class Floor(DataTestCase):
             self.identity_check(node, self.facts)
             self.content_check(node, self.facts)
         put_until_done(two[0], "missed", "by the third node", PATIENCE_S)
-        self.upgrade([late])
+        start([late])  # with the earlier release
         self.assertEqual(late.call("get", "missed")["value"], b"by the third node")
         self.agreement_check()
 
@@ -63,11 +65,8 @@ class Floor(DataTestCase):
         self.assertRegex(old.cli("doctor")[1], b"(?m)^level: .* upgrade finish")
         self.stop([new])
         self.upgrade([new])
-        self.assertEqual(new.status()["level"], self.facts["level"])
-        self.calls_check(old, self.facts, "changes")
+        self.calls_check(new, self.facts, "changes")
+        self.assertEqual(new.status()["level"], FLOOR)
         self.assertTrue(new.export() == old.export(), "the exports differ")
-        said = f"the cluster version is still below {FLOOR}"
-        wait_until(lambda: said in (new.status()["problem"] or ""), PATIENCE_S, said)
-        self.fails("UNAVAILABLE", new.call, "put", "early", "is refused")
         lead(new)
         self.agreement_check()

@@ -94,6 +94,7 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
     fprintf(out,
             "a leader removed itself in %" PRIu64 " runs, and left one member in %" PRIu64 "\n",
             self->leaders_left, self->leaders_left_one);
+    fprintf(out, "the cluster version rose by itself in %" PRIu64 " runs\n", self->raised);
     fprintf(out, "%" PRIu64 " states deleted for a snapshot\n", self->discards);
     fprintf(out, "%" PRIu64 " joins with a reserved id, %" PRIu64 " such answers lost\n",
             self->reserved_joins, self->reserved_answers_lost);

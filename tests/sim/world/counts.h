@@ -13,6 +13,7 @@ typedef struct counts {
     uint64_t messages, turns, syncs;
     uint64_t elections, snapshots, process_crashes, power_losses, restarts, refusals, wipes, moves;
     uint64_t joins, removals, transfers, upgrades;
+    uint64_t raised; /* runs in which the cluster version rose to 6 without an operator */
     uint64_t leaders_left, leaders_left_one; /* runs in which a leader removed itself; of two */
     uint64_t stalls;                         /* within a turn (stalls.c) */
     uint64_t reserved_joins, reserved_answers_lost; /* joining.c */

@@ -66,17 +66,17 @@ static void process_begin_plan(process_t *self, uint64_t at_us) {
     world_event(self->world, at_us, process_begin, self, ++self->restarts);
 }
 
-/* The highest cluster version of the run's earlier release. Half of the runs have the release
- * before this one, which works beside it. The others have one below the floor: the oldest that has
- * the requests of version 2, if the users send those. */
+/* The highest cluster version of the run's earlier release. Half of the runs have one at the floor,
+ * so writes go on beside it, and across the raise. The others have one below the floor: the oldest
+ * that has the requests of version 2, if the users send those. */
 static uint64_t old_level(const schedule_t *schedule) {
     if (schedule->old_ms % 2 == 0)
-        return LEVEL_LAST - 1;
+        return LEVEL_FLOOR;
     return schedule->extended ? CLUSTER_VERSION_4 : LEVEL_BOUNDS - 1;
 }
 
-/* Once it is time, whoever starts does so as the present release, and its operator asks for the
- * level: until all do, that is refused. Before that, it is of an earlier release. */
+/* Once it is time, whoever starts does so as the present release. Before that, it is of an earlier
+ * release. In half of the runs, an operator also asks for the level, and so races the leader. */
 static void release_take(machine_t *self) {
     const schedule_t *schedule = self->world->schedule;
     if (self->levels == LEVELS_SPOKEN)
@@ -86,7 +86,7 @@ static void release_take(machine_t *self) {
         return;
     }
     self->levels = LEVELS_SPOKEN;
-    if (schedule->old_ms)
+    if (schedule->old_ms && schedule->old_ms / 2 % 2 == 0)
         operator_task(self->world, TASK_UPGRADE, 0, WORLD_SLOTS, 0);
 }
 

@@ -253,20 +253,10 @@ static void old_node_upgrade(void *hint, uint64_t unused) {
         machine_stop(machine, 0);
 }
 
-/* Whether the level may have risen beside this old node. The floor is raised without silent members.
- * An upgrade is finished only if all members agree, but a cluster may begin with the present
- * release, and a node that was just removed is not asked. */
-static bool level_may_pass(const process_t *sender, const machine_t *reader, uint64_t node) {
-    return reader->levels < LEVEL_FLOOR || sender->raft->cluster == sender->world->new_cluster ||
-           !config_member(raft_config(sender->raft->core), node);
-}
-
 static void message_leave(process_t *self, const outlet_t *outlet, message_t *message) {
     world_t *world = self->world;
     link_state_t *link = &world->links[self->machine->slot][outlet->slot];
     if (!understood(&world->machines[outlet->slot], message)) {
-        if (!level_may_pass(self, &world->machines[outlet->slot], message->to))
-            world_fail(world, "levels", "n%u is sent what its release cannot read", outlet->slot);
         /* The old node drops the message. */
         if (message->kind != MESSAGE_ADMIN)
             world_event(world, world->now_us, old_node_upgrade, &world->machines[outlet->slot], 0);

@@ -92,8 +92,6 @@ void operator_learn(process_t *raft) {
         self->world->counts.leaders_left = 1;
         self->world->counts.leaders_left_one |= raft_config(core)->count == 1;
     }
-    if (core && raft_last_index(core) == 1 && raft_config(core)->level == LEVEL_LAST)
-        self->world->new_cluster = raft->raft->cluster;
     if (core && core->log.config_count)
         configs_learn(self, core->log.configs, core->log.config_count,
                       core->log.configs[0].index <= core->log.durable);
@@ -390,8 +388,7 @@ void operator_task(world_t *self, task_kind_t kind, uint64_t id, unsigned slot, 
         uint64_t number = task->number;
         *task = (task_t){.world = self, .kind = kind, .id = id, .slot = slot, .number = number};
         task->next = (unsigned) stream_range(&self->random, 0, WORLD_SLOTS);
-        task->until_us =
-            self->now_us + TASK_GIVE_UP_US + 2000u * schedule_doubt_ms(self->schedule);
+        task->until_us = self->now_us + TASK_GIVE_UP_US + 2000u * schedule_doubt_ms(self->schedule);
         task_plan(task, self->now_us + after_us);
         return;
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tests/sim/array.h"
+#include "tests/sim/model/replay.h"
 #include "tests/sim/world/world_internal.h"
 
 /* ---- time and chance ---- */
@@ -269,6 +270,9 @@ void run(const schedule_t *schedule, const run_options_t *options, run_result_t 
     out->counts.fleets_large = self->schedule->members_max != 0;
     out->counts.fleets_mixed = self->schedule->other_slots != 0;
     out->counts.fleet_steps = self->schedule->voters ? self->steps : 0;
+    const replay_t *replay = checks_replay(self->checks);
+    out->counts.raised = !self->counts.upgrades && replay_began_below(replay, CLUSTER_VERSION_6) &&
+                         replay_level(replay) >= CLUSTER_VERSION_6;
     out->counts.keyed = self->schedule->keyed;
     out->counts.keyed_elections = self->schedule->keyed ? out->counts.elections : 0;
     history_rights_t rights = users_rights(self->users);

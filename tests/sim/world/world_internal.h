@@ -331,7 +331,6 @@ struct world {
     uint64_t passed_us;               /* that were passed over by all clocks */
     uint64_t apart_us;                /* until then nodes that all moved may look for each other */
     uint64_t jumps_us;                /* that single clocks have jumped ahead, in all */
-    uint64_t new_cluster;             /* one that the present release has bootstrapped; 0: none */
     bool healed;
     bool settled; /* judged: the run is over */
     struct settle *settle;

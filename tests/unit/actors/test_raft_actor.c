@@ -482,18 +482,20 @@ static void an_upgrade_waits_for_who_has_just_come_back(void **state) {
     upgrade_asked(f);
     levels_come(f, LEVELS_SPOKEN, 0);
     assert_int_equal(members_now(f)->level, LEVEL_LAST);
+    assert_int_equal(f->raft->admin_count, 0);
 }
 
-/* The member is restarted with an earlier release just before the request. */
+/* The member is restarted with an earlier release just before the request. The leader is of the
+ * next release, because it reaches version 6 without a request. */
 static void an_upgrade_ignores_answers_from_before_the_request(void **state) {
     fixture_t *f = *state;
     leads(f);
     learner_added(f);
-    f->raft->core->options.levels = LEVEL_LAST;
-    levels_come(f, LEVELS_SPOKEN, 0);
+    f->raft->core->options.levels = LEVEL_LAST + 1;
+    levels_come(f, LEVELS_SPOKEN + 1, 0);
     admin_comes(f, ADMIN_UPGRADE, 0, "", "");
-    levels_come(f, 0, 0);
-    assert_int_equal(members_now(f)->level, 0);
+    levels_come(f, LEVELS_SPOKEN, 0);
+    assert_int_equal(members_now(f)->level, CLUSTER_VERSION_6);
 }
 
 /* The member is restarted without its cluster secret file just before the request. */

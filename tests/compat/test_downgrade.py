@@ -1,4 +1,4 @@
-"""Until its upgrade is finished, a cluster of the release in DRAX_RELEASED can go back to it."""
+"""The release in DRAX_RELEASED opens the directories and backups of the present build."""
 
 import os
 
@@ -7,9 +7,7 @@ from as_etcd import LINK, MembersTestCase, ctl
 from etcd_harness import EtcdTestCase, call, login
 from etcd_member import members_start
 from harness import BIN, PATIENCE_S, wait_until
-from test_rolling import NEWEST, RELEASED, Member, RollingTestCase, released_run
-
-UNFINISHED = "the upgrade is unfinished"
+from test_rolling import NEWEST, RELEASED, Member, RollingTestCase, old_store_unpack, released_run
 
 
 class Directories(RollingTestCase):
@@ -21,21 +19,18 @@ class Directories(RollingTestCase):
 
     def test_written_and_joined_by_the_present_build(self) -> None:
         first, second, _ = self.members
+        old_store_unpack(first.home)
         self.start(RELEASED)
-        self.assertFalse(first.logged(UNFINISHED))
+        self.assertEqual(first.status()["level"], NEWEST - 1)
         self.change(first, BIN)
-        first.log_wait(UNFINISHED, "drax-cli upgrade finish", "Python: finish_upgrade")
         first.call("put", "key", "kept")
-        first.crash()
+        self.assertEqual(first.status()["level"], NEWEST)
+        first.crash()  # so that the raise is only in the write-ahead log
         self.opened_by_both(first)
 
         second.start()
         self.rolling.voters_wait(2)
         self.opened_by_both(second)
-
-        self.assertEqual(first.call("upgrade_finish")["level"], NEWEST)
-        self.assertEqual(second.restart().call("get", "key")["value"], b"kept")
-        self.assertFalse(second.logged(UNFINISHED))
 
 
 class AsEtcd(MembersTestCase):
@@ -70,11 +65,8 @@ class AsEtcd(MembersTestCase):
 
 
 class Backups(EtcdTestCase):
-    def test_the_earlier_cli_saves_a_cluster_until_its_upgrade_is_finished(self) -> None:
-        node = self.etcd_node(key=True, draxd=os.path.join(RELEASED, "draxd"))
-        node.stop()
-        node.draxd = os.path.join(BIN, "draxd")
-        self.assertEqual(node.start().status()["level"], NEWEST - 1)
+    def test_the_earlier_release_saves_and_restores_a_cluster(self) -> None:
+        node = self.etcd_node(key=True)
         call(node, "auth/disable", login(node, node.user_add("admin", admin=True)))
         call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
         for logins in "off", "on":
@@ -91,10 +83,3 @@ class Backups(EtcdTestCase):
             back = self.etcd_node(f"back-{logins}", start=False, key=True, draxd=draxd)
             released_run("drax-cli", "snapshot", "restore", file, back.home, back.addr)
             self.assertEqual(back.start().call("get", "k")["value"], b"v")
-
-        node.call("upgrade_finish")
-        node.call("lock", "held", ttl_ms=600_000, host="there")
-        file, home = os.path.join(self.directory(), "saved"), self.directory()
-        keyed.cli("snapshot", "save", file, endpoints=node.home)
-        with self.assertRaisesRegex(AssertionError, "newer|version"):
-            released_run("drax-cli", "snapshot", "restore", file, home, "127.0.0.1:1")
