@@ -1,13 +1,18 @@
 """The directories and files of release 0.10.0 that a list of calls cannot check."""
 
 import json
+import os
 import shutil
+import subprocess
 from pathlib import Path
+from unittest import mock
 
 import keyed
 from checker import project
-from checker.answers import fits
-from checker.release import EXPECTED, HOST, LocalNode, ReleaseTestCase, draxd_run, recorded, start
+from checker.answers import DAY_MS, fits
+from checker.release import EXPECTED, FOLDER, HOST, LocalNode, OldNode, ReleaseTestCase, draxd_run
+from checker.release import expected_read, recorded, start
+from checker.test_0_9_0 import content
 from harness import DRAXD, PATIENCE_S, put_until_done, wait_until
 
 NOTED_HOST = "192.0.2.1"
@@ -20,6 +25,44 @@ class UnresolvedNode(LocalNode):
         setup = f'ip link set lo up && ip address add {NOTED_HOST}/32 dev lo && exec "$@"'
         return ["unshare", "--net", "sh", "-c", setup, "sh", DRAXD, "--home", self.home,
                 "--key", "drax.key", "--voters", "3", "--peer", "app.invalid:2380"]
+
+
+def holders(node: OldNode) -> list[tuple[str, int]]:
+    return [(lock["key"], lock["token"]) for lock in node.call("lock_list", "", "")["locks"]]
+
+
+class SecondArchive(ReleaseTestCase):
+    """home-v10.tar.gz recorded pairs, holders and ids."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        os.chdir(self.directory())
+        subprocess.run(["tar", "xzSf", FOLDER / "home-v10.tar.gz", "--no-same-owner"], check=True)
+        ports = {"locks": 27350, "node0": 27410, "node1": 27420, "node2": 27430}
+        self.enterContext(mock.patch.dict(EXPECTED["ports"], ports))
+
+    def opened(self, *names: str) -> list[OldNode]:
+        nodes = [self.own(OldNode(name, etcd=False)) for name in names]
+        start(nodes)
+        for node in nodes:
+            found = content(node), holders(node), node.status()["node"]
+            self.assertTrue(found == expected_read(Path.cwd())[node.name], node.name)
+        return nodes
+
+    def held_lock_release(self, node: OldNode, key: str) -> None:
+        self.fails("CANNOT_LOCK", node.call, "lock", key, ttl_ms=DAY_MS, wait_ms=0)
+        node.call("unlock", key, dict(holders(node))[key])
+        self.assertNotIn(key, dict(holders(node)))
+
+    def test_a_cluster_keeps_its_counters_and_its_locked_data(self) -> None:
+        first, second, third = self.opened("node0", "node1", "node2")
+        self.assertEqual(second.call("add", "count/plain", "1")["value"], b"43")
+        self.held_lock_release(third, "guarded")
+        self.assertEqual(first.call("get", "guarded")["value"], b"stays")
+
+    def test_locks_of_cluster_version_5_keep_their_meaning(self) -> None:
+        (node,) = self.opened("locks")
+        self.held_lock_release(node, "later/held")
 
 
 class Stored(ReleaseTestCase):
