@@ -49,7 +49,8 @@ drax_tests_set(compat_${latest}_rolling LONGER COST 30 RUN_SERIAL ON)
 # Each in a process of its own, because it enters a network namespace.
 drax_compat_test(${latest} voters test_voters)
 drax_compat_test(${latest} securing test_securing)
-drax_tests_set("compat_${latest}_(voters|securing)" ${DRAX_MAY_SKIP})
+drax_compat_test(${latest} deploy test_deploy)
+drax_tests_set("compat_${latest}_(voters|securing|deploy)" ${DRAX_MAY_SKIP})
 
 # The data with the lowest cluster version.
 drax_compat_test(${latest} floor checker.test_floor ENVIRONMENT DRAX_COMPAT_RELEASE=0.1.0)
