@@ -245,9 +245,8 @@ static void stamp_learn(gateway_actor_t *self, const message_stamp_t *stamp) {
 /* Not before the level is committed: without it the release before may come back, and must be able
  * to read what is in the log. Then for good, also while a later membership is not committed. */
 static void level_learn(gateway_actor_t *self, const message_raft_status_t *status) {
-    const config_t *members = &self->node.members;
-    if (status->cluster && members->index <= status->commit && members->level > self->node.level)
-        self->node.level = (unsigned) members->level;
+    if (status->cluster && status->level > self->node.level)
+        self->node.level = (unsigned) status->level;
 }
 
 /* Blocks that the leader had not taken when it told first were for another one. */

@@ -48,6 +48,8 @@ void raft_status_send(raft_actor_t *self) {
         status->leader = raft_leader(self->core);
         status->term = raft_term(self->core);
         status->commit = raft_commit(self->core);
+        const config_t *committed = raft_config_committed(self->core);
+        status->level = committed->index <= status->commit ? committed->level : 0;
         uint64_t time_ms = raft_time_ms(self->core);
         status->time_ms = time_ms ? time_ms : 1; /* to the gateway, 0 means unknown */
         status->cluster_full = raft_cluster_full(self->core);

@@ -300,6 +300,7 @@ MESSAGE_ROW(47, RAFT_STATUS, raft_status,
     FIELD_ID(awaits)         /* whom a new node expects to found its cluster */
     FIELD_U64(rtt_ms)        /* the least time that a write spends on the network; 0: not known */
     FIELD_U64(spares)        /* a bit for each member that is one; only the leader knows them */
+    FIELD_U64(level)         /* the committed cluster version, or 0; MEMBERSHIP's may be higher */
     FIELD_MEMBERSHIP         /* the latest; that of a new node has only the node itself */
     FIELD_WAITS(waits))      /* only the leader knows them */
 

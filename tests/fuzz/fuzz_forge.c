@@ -324,6 +324,8 @@ static void status_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *m
     out->gateway_boot = fuzz_number(in, near->seq);
     out->time_ms = fuzz_number(in, near->time_ms);
     told_build(in, near, message);
+    const config_t *members = message_config(message);
+    out->level = members->index <= out->commit ? members->level : 0;
 }
 
 /* The messages between the gateway and storage take the same choices from the input. */

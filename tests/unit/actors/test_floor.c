@@ -45,6 +45,24 @@ static void a_version_that_does_not_rise_is_a_problem_until_it_rises(void **stat
     assert_string_equal(f->raft->problem_text, "");
 }
 
+static void the_gateway_learns_the_committed_version_during_a_raise(void **state) {
+    fixture_t *f = *state;
+    config_t raised = *raft_config(f->raft->core);
+    raised.index = 2;
+    raised.level = CLUSTER_VERSION_6;
+    const entry_t entry = {.index = 2, .term = 1, .kind = ENTRY_CONFIG, .config = &raised};
+    message_t append = {.kind = MESSAGE_APPEND,
+                        .append = {.prev_index = 1, .prev_term = 1, .commit = 1}};
+    assert_int_equal(entries_push(&append.append.entries, &entry), 0);
+    leader_sends(f, append);
+    f->raft->status_due = true;
+    turn(f);
+    const message_t *status = fake_post_find(&f->post, MESSAGE_RAFT_STATUS);
+    assert_non_null(status);
+    assert_int_equal(message_config(status)->level, CLUSTER_VERSION_6);
+    assert_int_equal(status->raft_status.level, LEVEL_FLOOR - 1);
+}
+
 static void damage_is_not_hidden_by_that_problem(void **state) {
     fixture_t *f = *state;
     heartbeats_come(f, RAFT_FLOOR_MS, 1);
@@ -63,6 +81,8 @@ static void a_node_that_catches_up_has_no_problem(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_version_that_does_not_rise_is_a_problem_until_it_rises,
+                                        setup, raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_gateway_learns_the_committed_version_during_a_raise,
                                         setup, raft_fixture_teardown),
         cmocka_unit_test_setup_teardown(damage_is_not_hidden_by_that_problem, setup,
                                         raft_fixture_teardown),

@@ -198,6 +198,7 @@ static void level_comes(fixture_t *f, unsigned level, uint64_t commit) {
     message_t message = {.kind = MESSAGE_RAFT_STATUS,
                          .raft_status = {.cluster = 99, .node = GATEWAY_NODE, .leader = 5}};
     message.raft_status.commit = commit;
+    message.raft_status.level = commit >= 7 ? level : level - 1;
     message.config = config_copy(&(config_t){.index = 7, .level = level, .count = 1});
     message_comes(f, ACTOR_RAFT, &message);
 }
@@ -212,6 +213,14 @@ static void a_write_of_the_next_version_waits_until_that_is_committed(void **sta
     assert_int_equal(gateway_refusal(&f->gateway->node, &write)->code, RPC_UNAVAILABLE);
     level_comes(f, LEVEL_LAST + 1, 7);
     assert_null(gateway_refusal(&f->gateway->node, &write));
+}
+
+/* A new leader appends the raise at once, so the gateway never sees a log without it. */
+static void reads_of_the_floor_are_served_while_the_version_rises(void **state) {
+    fixture_t *f = *state;
+    level_comes(f, CLUSTER_VERSION_6, 6);
+    sent_alone(f, 'B', "[0, 4, \"list\", [\"d\", {\"shallow\": true, \"stale\": true}]]");
+    assert_non_null(fake_post_find(&f->post, MESSAGE_QUERY));
 }
 
 /* Raft holds the write back until the version has risen, but nothing would hold the read. */
@@ -248,6 +257,7 @@ int main(void) {
         TEST(a_put_passes_the_large_writes_of_another_client),
         TEST(a_txn_without_writes_keeps_its_place_among_writes),
         TEST(a_write_of_the_next_version_waits_until_that_is_committed),
+        TEST(reads_of_the_floor_are_served_while_the_version_rises),
         TEST(below_the_floor_a_write_goes_on_and_a_newer_read_is_retried),
         TEST(only_a_delete_range_of_many_keys_is_counted_ahead),
     };

@@ -894,6 +894,7 @@ static void version_2_comes(fixture_t *f) {
     message_t message = {.kind = MESSAGE_RAFT_STATUS};
     message.raft_status = (message_raft_status_t){
         .cluster = 1, .node = GATEWAY_NODE, .leader = GATEWAY_NODE, .term = 1, .commit = 7};
+    message.raft_status.level = LEVEL_BOUNDS;
     message.config = config_copy(&(config_t){.index = 7, .level = LEVEL_BOUNDS, .count = 1});
     message_comes(f, ACTOR_RAFT, &message);
 }
