@@ -239,8 +239,7 @@ static uint64_t gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms)
 int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
     uint32_t behind = self->apply.behind;
     self->apply.behind = 0;
-    if (!self->opened || staging_complete(&self->staging) ||
-        gateway_awaited_ms(self, now_ms))
+    if (!self->opened || staging_complete(&self->staging) || gateway_awaited_ms(self, now_ms))
         return 0;
     uint64_t upto = storage_committed(self);
     size_t budget = STORAGE_APPLY_BYTES;
@@ -248,6 +247,7 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
     if (rc)
         return rc;
     upto = MIN_OF(upto, storage_apply_limit(self));
+    upto = MIN_OF(upto, storage_replay_limit(self));
     while (budget && state_applied(self->state) < upto) {
         if (storage_overlay_full(self))
             return 0;

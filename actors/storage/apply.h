@@ -28,6 +28,11 @@ typedef struct apply {
     uint64_t clear_ms;     /* when clearing continues; 0: it does not pause */
 } apply_t;
 
+/* The last entry that may have been applied before this start. */
+static inline uint64_t apply_settle_index(const apply_t *self) {
+    return self->settle_index;
+}
+
 /* False while a restarted node may not have applied all that it had before. Reads without a quorum
  * wait meanwhile, so that the revision does not go back. */
 static inline bool apply_settled(const apply_t *self) {

@@ -60,7 +60,8 @@ static void flush_done(worker_job_t *job) {
 }
 
 static bool flush_wanted(const storage_actor_t *self) {
-    return self->stopping || long_reads_want_flush(&self->long_reads, self->state);
+    return self->stopping || long_reads_want_flush(&self->long_reads, self->state) ||
+           state_applied(self->state) == storage_replay_limit(self);
 }
 
 static bool flush_spares_reserve(storage_actor_t *self, const pressure_plan_t *plan,
@@ -180,7 +181,9 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     }
     self->busy |= storage_overlay_full(self); /* entries may have waited for this flush */
-    int rc = storage_history_settle(self, &(history_source_t){self, storage_entry_find});
+    int rc = storage_lost_save(self);
+    if (rc == 0)
+        rc = storage_history_settle(self, &(history_source_t){self, storage_entry_find});
     if (!self->space.frozen_bytes) /* a flush that failed is repeated as it was */
         self->space.frozen_bytes = state_overlay_bytes(self->state);
     if (rc == 0)

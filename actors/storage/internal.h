@@ -9,7 +9,8 @@
  *   direct_get.c  a get on the thread of a host program
  *   convert.c   the state of an earlier release, copied into the current layout
  *   repair/     recover.c: the state that a start goes on from;  log_repair.c: a damaged journal;
- *               rebuild.c: the readable part of a damaged state;  lost_keys.c: what it lacks
+ *               rebuild.c: the readable part of a damaged state;  lost_keys.c: what it lacks;
+ *               replay.c: the writes that depend on that
  */
 #ifndef DRAX_ACTORS_STORAGE_INTERNAL_H
 #define DRAX_ACTORS_STORAGE_INTERNAL_H
@@ -180,6 +181,8 @@ static inline void storage_watchdog_feed(const storage_options_t *options) {
 void storage_phase_set(storage_actor_t *self, storage_phase_t next);
 /* Whether a read may wait for a flush. */
 bool storage_can_flush(const storage_actor_t *self);
+/* Whether the log's entry at `index` is not the one that left a state at `time_ms`. */
+bool storage_entry_is_foreign(storage_actor_t *self, uint64_t index, uint64_t time_ms);
 
 /* rebuild.c */
 /* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and
@@ -188,15 +191,29 @@ bool storage_can_flush(const storage_actor_t *self);
 
 /* lost_keys.c */
 void storage_lost_add(buffer_t *ranges, const state_loss_t *loss);
-/* Writes the ranges into the state directory `number`, which is kept from then on. */
-[[nodiscard]] int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges);
+/* Notes for the next rebuild which entries cannot have been acknowledged. Without that, any may. */
+void storage_applied_note(storage_actor_t *self);
+void storage_applied_forget(storage_actor_t *self); /* when that rebuild has failed */
+/* Writes the ranges that `copy` lacks into the current state directory, which is kept from then on. */
+[[nodiscard]] int storage_lost_begin(storage_actor_t *self, const state_rebuilt_t *copy,
+                                     const buffer_t *ranges);
+/* Adds the keys that a write names, or all keys if it names none or is NULL. */
+void storage_lost_grow(storage_actor_t *self, const request_t *operation);
+/* Makes the ranges and the doubt durable, if they have grown. */
+[[nodiscard]] int storage_lost_save(storage_actor_t *self);
 /* Adds those of the state directory `number` to the actor's. DRAX_ENOTFOUND: it is not kept. */
 int storage_lost_load(storage_actor_t *self, uint64_t number);
+/* Whether a lost key is among those that the operation, which is no transaction, names. */
+bool storage_lost_named(storage_actor_t *self, const request_t *operation);
 /* Could the answer to this read depend on a key that is lost? */
 bool storage_lost_touched(storage_actor_t *self, const request_t *request);
 /* Whether data was left out, and this node is its cluster's only voter. It has a state. */
 bool storage_lost_alone(const storage_actor_t *self);
-bool storage_lost_write(void *actor, const request_t *request); /* a state_lost_fn */
+
+/* replay.c; there is a state. */
+void storage_replay_begin(storage_actor_t *self); /* for each state that is opened */
+/* The last entry that may be applied before the next flush; UINT64_MAX: any. */
+uint64_t storage_replay_limit(const storage_actor_t *self);
 
 /* log_repair.c */
 /* Opens the journal, and repairs it if it is damaged. Errors and `detail` as of journal_open. */

@@ -62,6 +62,8 @@ static int block_admit(state_t *self, const block_t *block, state_applied_t *out
     origin_t *origin = state_origin(self, block->node);
     origin_t was = origin ? *origin : (origin_t){.node = block->node};
     uint64_t last = block->boot == was.boot ? was.last : 0;
+    if (!origin && self->meta.applied < self->origins_doubted)
+        last = block->prev;
     out->last_seq = last;
     out->last_boot = block->boot > was.boot ? block->boot : was.boot;
     out->skipped = !block->node || !block->boot || block->boot < was.boot || block->prev > last ||
@@ -213,6 +215,8 @@ static int command_apply(state_t *self, slice_t command, const block_t *block, u
     self->fence_token = 0;
     self->author = &principal_anybody;
     self->command_id = (self->meta.applied + 1) * LIMIT_BLOCK_COMMANDS + block->at;
+    if (self->numbers == NUMBERS_DOUBTED) /* even an expiry may once have taken a revision */
+        state_numbers_skip(self);
     int rc = block->node == 0 ? internal_apply(self, command, &outcome) : DRAX_EAGAIN;
     if (rc == DRAX_EAGAIN) {
         rc = command_decode(command, &request, &error);
@@ -321,8 +325,9 @@ static int sender_serve(state_t *self, request_t *request, outcome_t *out) {
     int refused = rights_check(self, who, request, &refusal);
     if (refused < 0)
         return refused;
-    if (!refused && self->lost && self->lost(self->lost_hint, request))
-        return lost_refuse(out);
+    int lost = self->lost ? self->lost(self->lost_hint, request, refused) : 0;
+    if (lost)
+        return lost < 0 ? lost : lost_refuse(out);
     if (refused && (!who || refusal.code == RPC_UNAVAILABLE))
         request->client.size = 0; /* nothing is kept for strangers */
     else

@@ -250,10 +250,15 @@ static int key_expire(state_t *self, const expire_item_t *item) {
     int rc = user_head_load(self, item->key, &user);
     if (rc)
         return rc;
-    if (!user.exists || user.record.index != item->mark || !user.record.due_ms ||
-        user.record.due_ms > self->meta.time_ms)
+    if (!user.exists || !user.record.due_ms || user.record.due_ms > self->meta.time_ms)
         return 0;
-    return user_delete(self, &user, HISTORY_EXPIRE);
+    if (user.record.index == item->mark)
+        return user_delete(self, &user, HISTORY_EXPIRE);
+    /* A replay after damage may have given the key another revision than it once had. */
+    const request_t deletion = {
+        .method = METHOD_ATOMIC_DELETE, .key = item->key, .has_previous = true};
+    rc = self->lost ? self->lost(self->lost_hint, &deletion, false) : 0;
+    return rc < 0 ? rc : 0;
 }
 
 static int lease_expire(state_t *self, const expire_item_t *item) {

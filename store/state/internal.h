@@ -27,6 +27,7 @@
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
  *   query_leases.c     the list of leases;  previous.c   the option previous of writes
  *   query_past.c       reads at an older revision;  past_walk.c   the pairs at that revision
+ *   lost.c             what an entry does in place of a write whose outcome is unknown
  *   span.c             ranges of stored keys
  *   snapshot.c   sending what is flushed;  staging.c   receiving it;  sum.c   what both check
  *
@@ -44,15 +45,15 @@
 #include "store/record/history.h"
 #include "store/record/meta.h"
 #include "store/record/record.h"
-#include "store/state/writes/budget.h"
-#include "store/state/reads/counts.h"
+#include "store/state/access/principals.h"
+#include "store/state/access/usage.h"
+#include "store/state/deletion/precount.h"
 #include "store/state/deletion/range_tombstones.h"
 #include "store/state/heads.h"
-#include "store/state/access/principals.h"
-#include "store/state/state.h"
-#include "store/state/deletion/precount.h"
 #include "store/state/history/stretches.h"
-#include "store/state/access/usage.h"
+#include "store/state/reads/counts.h"
+#include "store/state/state.h"
+#include "store/state/writes/budget.h"
 
 /* What is due: keys by their ttl, and leases. */
 typedef enum { DUE_KEY, DUE_LEASE, DUE_KINDS } due_kind_t;
@@ -82,16 +83,16 @@ struct state {
     record_key_t due_marks[DUE_KINDS];
     uint64_t sweep_ms; /* no session is idle before this */
 
-    uint64_t change_revision; /* what the command being applied changes is made at */
-    uint64_t keys_left;       /* that it may still go over; DRAX_ETOOLARGE after that */
-    uint64_t fence_token;     /* that it carries as a whole; 0: none */
-    uint64_t block_node;      /* whose gateway it came from */
-    uint64_t block_boot;      /* and which life of that */
-    uint64_t command_id;      /* that no other command has; above PRINCIPAL_OPERATOR */
-    uint64_t wall_s;          /* of its block */
-    uint64_t lease_ending;    /* the lease whose keys lease_end is deleting; 0: none */
+    uint64_t change_revision;  /* what the command being applied changes is made at */
+    uint64_t keys_left;        /* that it may still go over; DRAX_ETOOLARGE after that */
+    uint64_t fence_token;      /* that it carries as a whole; 0: none */
+    uint64_t block_node;       /* whose gateway it came from */
+    uint64_t block_boot;       /* and which life of that */
+    uint64_t command_id;       /* that no other command has; above PRINCIPAL_OPERATOR */
+    uint64_t wall_s;           /* of its block */
+    uint64_t lease_ending;     /* the lease whose keys lease_end is deleting; 0: none */
     const principal_t *author; /* of what is changed now; never NULL */
-    bool changing;            /* between changes_begin and its end */
+    bool changing;             /* between changes_begin and its end */
 
     budget_t budget;
     size_t entry_overlay_bytes; /* the size of the overlay before the entry being applied */
@@ -107,16 +108,18 @@ struct state {
     void *audit_hint;
     state_lost_fn *lost; /* may be NULL */
     void *lost_hint;
+    uint64_t origins_doubted; /* up to this entry, a block of an unknown gateway counts */
+    enum { NUMBERS_EXACT, NUMBERS_DOUBTED, NUMBERS_SKIPPED } numbers; /* state_numbers_skip */
 
     bool applying;        /* within state_apply */
     bool page_continues;  /* the last list or range that asked for a view has another page */
     bool memory_only;     /* within state_get_cached */
     kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
 
-    range_tombstones_t tombstones;    /* what lies in them does not exist */
-    uint64_t bulk_delete_keys;        /* deleting this many keys at once uses a range tombstone */
-    precount_t *precount;     /* of a directory that is about to be deleted; NULL: none */
-    bool cleared;       /* records were cleared away or trimmed since the last flush */
+    range_tombstones_t tombstones; /* what lies in them does not exist */
+    uint64_t bulk_delete_keys;     /* deleting this many keys at once uses a range tombstone */
+    precount_t *precount;          /* of a directory that is about to be deleted; NULL: none */
+    bool cleared;                  /* records were cleared away or trimmed since the last flush */
 
     heads_t heads; /* of records in kv, unless a layer above it knows of the key */
     /* Of heads, from kv. Invariants: heads_read.c. */
@@ -232,8 +235,8 @@ typedef struct user {
     slice_t given;    /* the key as it was asked for, borrowed: where history finds it */
     found_t at;
     bool exists;
-    bool bulk_deleted;     /* it does not, but its record is still there */
-    record_t record;       /* when it exists, or is bulk_deleted */
+    bool bulk_deleted; /* it does not, but its record is still there */
+    record_t record;   /* when it exists, or is bulk_deleted */
 } user_t;
 
 /* `key` is as the client gave it. 0 (see `exists`), or an error. The key and its value count
@@ -248,7 +251,7 @@ int user_head_load(state_t *self, slice_t key, user_t *out);
 typedef struct life {
     uint64_t due_ms, lease;
     uint64_t alias; /* of the lease */
-    bool locked; /* the lease is that of a lock, and this its key */
+    bool locked;    /* the lease is that of a lock, and this its key */
 } life_t;
 
 /* Writes the key at change_revision, which becomes the state's; its lease, if any, must exist. The

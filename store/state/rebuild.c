@@ -32,8 +32,6 @@
 
 #define BATCH_BYTES (4U << 20)
 #define BUSY_PAIRS 4096U
-#define SHOWN_KEY_BYTES 120U
-#define SHOWN_BYTES (4 * SHOWN_KEY_BYTES + 8)
 
 /* What the copy has found of a lease so far. */
 typedef struct lease_facts {
@@ -61,19 +59,21 @@ typedef struct rebuild {
     bool gap;     /* some of those pairs cannot be read */
     bool history_lost;
     bool explained; /* a loss of replicated records was reported */
+    state_doubt_t doubt;
+    uint64_t history_index; /* the latest entry that the history names; UINT64_MAX: it is empty */
 } rebuild_t;
 
 typedef int visit_fn(rebuild_t *self, slice_t key, slice_t value);
 
 /* ---- reporting what is lost ---- */
 
-static void key_show(char out[SHOWN_BYTES], slice_t key) {
+void state_key_show(char out[STATE_SHOWN_BYTES], slice_t key) {
     size_t size = 0;
-    for (size_t i = 0; i < key.size && i < SHOWN_KEY_BYTES; i++) {
+    for (size_t i = 0; i < key.size && i < STATE_SHOWN_KEY_BYTES; i++) {
         bool plain = key.data[i] >= ' ' && key.data[i] <= '~' && key.data[i] != '\\';
         size += (size_t) snprintf(out + size, 5, plain ? "%c" : "\\x%02x", key.data[i]);
     }
-    (void) snprintf(out + size, 4, "%s", key.size > SHOWN_KEY_BYTES ? "..." : "");
+    (void) snprintf(out + size, 4, "%s", key.size > STATE_SHOWN_KEY_BYTES ? "..." : "");
 }
 
 /* Returns the data key in a stored key, or an empty slice if the record is of another kind. */
@@ -89,31 +89,40 @@ static void loss_report(rebuild_t *self, const state_loss_t *loss) {
 }
 
 static void key_lose(rebuild_t *self, slice_t pair_key, const char *why) {
-    char shown[SHOWN_BYTES];
-    char text[SHOWN_BYTES + LIMIT_PATH_BYTES];
+    char shown[STATE_SHOWN_BYTES];
+    char text[STATE_SHOWN_BYTES + LIMIT_PATH_BYTES];
     slice_t key = data_key_if_any(pair_key);
-    key_show(shown, key);
+    state_key_show(shown, key);
     (void) snprintf(text, sizeof text, "the key '%s' is left out: %s", shown, why);
     loss_report(self, &(state_loss_t){.text = text, .keys = true, .single = true, .after = key});
 }
 
 static void range_lose(rebuild_t *self, const kv_damage_t *damage) {
-    char after[SHOWN_BYTES];
-    char before[SHOWN_BYTES];
-    char text[2 * SHOWN_BYTES + LIMIT_PATH_BYTES];
+    char after[STATE_SHOWN_BYTES];
+    char before[STATE_SHOWN_BYTES];
+    char text[2 * STATE_SHOWN_BYTES + LIMIT_PATH_BYTES];
     state_loss_t loss = {.text = text,
                          .keys = true,
                          .after = data_key_if_any(damage->after),
                          .before = data_key_if_any(damage->before)};
-    key_show(after, loss.after);
-    key_show(before, loss.before);
+    state_key_show(after, loss.after);
+    state_key_show(before, loss.before);
     (void) snprintf(text, sizeof text, "any keys after '%s'%s%s%s are left out: %s", after,
                     loss.before.size ? " and before '" : "", before, loss.before.size ? "'" : "",
                     damage->detail);
     loss_report(self, &loss);
 }
 
+static void doubt_raise(rebuild_t *self, state_doubt_t doubt) {
+    if (doubt > self->doubt)
+        self->doubt = doubt;
+}
+
+/* The counts of leases, locks and waiters tell more exactly whether any of those is lost. */
 static void records_lose(rebuild_t *self, const char *text) {
+    const bool counted = self->kind == PREFIX_LEASE || self->kind == PREFIX_LOCK ||
+                         self->kind == PREFIX_WAITER || self->kind == PREFIX_CONFIRMATION;
+    doubt_raise(self, counted ? STATE_DOUBT_NUMBERS : STATE_DOUBT_ALL);
     loss_report(self, &(state_loss_t){.text = text});
 }
 
@@ -269,6 +278,8 @@ static int lease_copy(rebuild_t *self, slice_t key, slice_t value) {
     if (record_key_lease_parse(key, &id) || lease_parse(value, &lease))
         return DRAX_ECORRUPT;
     (void) facts_find(self, id, &facts);
+    if (lease.keys != facts.keys) /* its end may no longer take a revision */
+        doubt_raise(self, STATE_DOUBT_NUMBERS);
     lease.keys = facts.keys;
     lease.lock = facts.lock_key;
     return record_put(self, key, (slice_t){bytes, lease_write(&lease, bytes)});
@@ -353,17 +364,20 @@ static int pair_copy(rebuild_t *self, slice_t key, slice_t value) {
     return 0;
 }
 
-bool state_has_key(state_t *self, slice_t key) {
-    user_t user;
-    return key.size <= LIMIT_KEY_BYTES && user_load(self, key, &user) == 0 && user.exists;
-}
-
 /* ---- the whole state ---- */
 
 static int meta_visit(rebuild_t *self, slice_t key, slice_t value) {
     (void) key;
     self->meta_read = true;
     return meta_decode(&self->meta, value);
+}
+
+static int history_index_note(rebuild_t *self, slice_t key, slice_t value) {
+    history_reader_t record;
+    uint64_t first;
+    if (history_key_parse(key, &first) == 0 && history_open(&record, first, value) == 0)
+        self->history_index = record.head.index;
+    return 0;
 }
 
 static int meta_load(rebuild_t *self) {
@@ -376,12 +390,15 @@ static int meta_load(rebuild_t *self) {
         return 0;
     if (self->tolerance != STATE_LOSE_ANYTHING || !self->gap)
         return DRAX_ECORRUPT;
-    self->meta = (meta_t){.applied = options->last.index,
-                          .term = options->last.term,
-                          .time_ms = options->last.time_ms,
-                          .config = *options->last.config};
-    records_lose(self, "the state's position in the log is lost: unless the node was stopped "
-                       "cleanly, the writes of its last seconds are left out");
+    self->history_index = UINT64_MAX;
+    rc = kind_walk(self, PREFIX_HISTORY, history_index_note);
+    if (rc)
+        return rc;
+    const state_position_t at = options->position(options->hint, self->history_index);
+    self->meta =
+        (meta_t){.applied = at.index, .term = at.term, .time_ms = at.time_ms, .config = at.config};
+    records_lose(self, "the state's position in the log is lost: the keys that were written in "
+                       "the node's last seconds may be left out, or have older values");
     if (!self->meta.time_ms)
         records_lose(self, "the cluster time is lost: keys with a TTL, leases and locks may expire "
                            "late, by up to the age of the cluster");
@@ -503,6 +520,14 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     if (!out->whole && !self->explained)
         records_lose(self, "the records do not match the state's digest: some keys may be missing, "
                            "have old values, or have been deleted");
+    if (meta->expiring != self->sum.expiring) /* an expiry may no longer take a revision */
+        doubt_raise(self, STATE_DOUBT_NUMBERS);
+    if (meta->leases != self->sum.leases || meta->locks != self->sum.locks ||
+        meta->waiters != self->sum.waiters)
+        doubt_raise(self, STATE_DOUBT_LOCKS);
+    out->applied = meta->applied;
+    out->revision = meta->revision;
+    out->doubt = self->doubt;
     sum_adopt(&self->sum, meta);
     meta->tombstones = false;
     buffer_reset(&self->record);

@@ -274,11 +274,6 @@ void state_audit_set(state_t *self, state_audit_fn *audit, void *hint) {
     self->audit_hint = hint;
 }
 
-void state_lost_set(state_t *self, state_lost_fn *lost, void *hint) {
-    self->lost = lost;
-    self->lost_hint = hint;
-}
-
 void state_audit(const state_t *self, bool refusal, const char *line) {
     if (self->audit)
         self->audit(self->audit_hint, self->block_node, self->block_boot, refusal, line);

@@ -43,7 +43,7 @@ typedef struct state_applied {
     uint64_t
         last_boot; /* the greatest boot of that node's gateways so far, this block's included */
     const buffer_t *results;
-    bool changed; /* keys: state_changes tells which */
+    bool changed;        /* keys: state_changes tells which */
     bool access_changed; /* a user was changed, or authentication or logins were enabled */
     /* What requests that waited came to, of whatever gateways: elements of a batch, as many as
      * settled_count, each with the waiter's number as its token; no bytes: not known any more. */
@@ -78,10 +78,31 @@ typedef void state_audit_fn(void *hint, uint64_t node, uint64_t boot, bool refus
                             const char *line);
 void state_audit_set(state_t *self, state_audit_fn *audit, void *hint);
 
-/* Returns whether a write depends on keys that damage has removed from this state. It is then not
- * applied. Only a cluster's only voter may ever say so, because other states would differ. */
-typedef bool state_lost_fn(void *hint, const request_t *request);
+/* Returns 1 if a write depends on records that damage has removed from this state. It is then not
+ * applied. Otherwise 0, or an error. `denied`: its sender lacks the right. Only a cluster's only
+ * voter may ever say so, because other states would differ. */
+typedef int state_lost_fn(void *hint, const request_t *request, bool denied);
 void state_lost_set(state_t *self, state_lost_fn *lost, void *hint);
+
+/* What may come out differently if entries are applied to a copy instead of the whole state, apart
+ * from the keys that it lacks. Each value includes those before it. These numbers are stored. */
+typedef enum {
+    STATE_DOUBT_NONE = 0,
+    STATE_DOUBT_NUMBERS = 1, /* revisions, versions, and the numbers of leases and waiters */
+    STATE_DOUBT_LOCKS = 2,   /* also whether a lost key is locked */
+    STATE_DOUBT_ALL = 3      /* also whether a write is a repetition, or is allowed */
+} state_doubt_t;
+
+/* The entries up to `upto` are applied with this doubt. */
+void state_doubt_set(state_t *self, state_doubt_t doubt, uint64_t upto);
+
+/* These two are only for a state_lost_fn. */
+/* Deletes the key, the directory or the range of the write `operation`, or the keys of the lease
+ * that it revokes, whatever locks they have. Sets `*others` if a lock's lease had further keys. */
+[[nodiscard]] int state_keys_lose(state_t *self, const request_t *operation, bool *others);
+/* Continues far above all revisions, leases and waiters that the whole state can have numbered,
+ * unless that was done already. */
+void state_numbers_skip(state_t *self);
 
 /* Answers a read request (request_kind READ) from the present state, as outcome bytes appended to
  * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch,
@@ -140,7 +161,7 @@ int state_clear(state_t *self, size_t most);
  * node, begins to count there. */
 int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready);
 bool state_precounts(const state_t *self); /* is there something to count? */
-int state_precount(state_t *self);          /* a part of it. Errors as of state_apply */
+int state_precount(state_t *self);         /* a part of it. Errors as of state_apply */
 
 /* Expiry. When is the first key due (cluster time; 0: none)? */
 int state_next_expiry(state_t *self, uint64_t *due_ms);
@@ -198,7 +219,7 @@ uint64_t state_index_of_revision(const state_t *self, uint64_t revision);
 uint64_t state_digest(const state_t *self);
 uint64_t state_time_ms(const state_t *self); /* stamp of the last applied entry */
 uint64_t state_keys(const state_t *self);
-bool state_has_key(state_t *self, slice_t key); /* false also if that cannot be read */
+uint64_t state_key_revision(state_t *self, slice_t key); /* 0: absent, or unreadable */
 bool state_has_expiries(const state_t *self);
 const config_t *state_config(const state_t *self);
 /* The last boot of a gateway of `node` that proposed a block; 0: none. */
@@ -377,20 +398,31 @@ typedef struct state_loss {
     slice_t after, before;
 } state_loss_t;
 
+/* Writes the beginning of a key as printable text, for the log. */
+#define STATE_SHOWN_KEY_BYTES 120U
+#define STATE_SHOWN_BYTES (4 * STATE_SHOWN_KEY_BYTES + 8)
+void state_key_show(char out[STATE_SHOWN_BYTES], slice_t key);
+
+typedef struct state_position {
+    uint64_t index, term, time_ms;
+    config_t config;
+} state_position_t;
+
 typedef struct state_rebuild {
     void *hint;
     /* Called once, first, with the state's applied index and members (0 and none if unreadable). */
     state_tolerance_t (*tolerance)(void *hint, uint64_t applied, const config_t *config);
     void (*lost)(void *hint, const state_loss_t *loss);
     void (*busy)(void *hint); /* now and then */
-    struct {
-        uint64_t index, term, time_ms;
-        const config_t *config;
-    } last; /* of the log: STATE_LOSE_ANYTHING takes it for a position that cannot be read */
+    /* With STATE_LOSE_ANYTHING, gives the position in the log if that cannot be read. The state
+     * has applied at least the entry `least`; UINT64_MAX: nothing is known. */
+    state_position_t (*position)(void *hint, uint64_t least);
 } state_rebuild_t;
 
 typedef struct state_rebuilt {
     bool whole; /* no replicated record is missing, whatever `lost` has heard */
+    uint64_t applied, revision;
+    state_doubt_t doubt;
     uint64_t keys_lost;
     bool history_lost; /* it was damaged, so the copy has none */
 } state_rebuilt_t;

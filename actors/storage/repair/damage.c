@@ -33,7 +33,7 @@ void storage_damage_open(storage_actor_t *self) {
 }
 
 void storage_damage_close(storage_actor_t *self) {
-    buffer_free(&self->damage.lost_keys);
+    buffer_free(&self->damage.lost.ranges);
 }
 
 /* ---- finding damage ---- */
@@ -48,6 +48,8 @@ static void damage_log(storage_actor_t *self, int rc) {
 int storage_rebuild_order(storage_actor_t *self) {
     self->damage.note.index = state_applied(self->state);
     int rc = storage_damage_note(self, HOME_STEP_REBUILD);
+    if (rc == 0)
+        storage_applied_note(self);
     return rc ? rc : STORAGE_RESTART;
 }
 
@@ -121,7 +123,7 @@ void storage_stall(storage_actor_t *self) {
         damage->snapshot_least = damage->stall_index + 1;
     log_error(self->log,
               "this node cannot repair its state: it applies nothing after index=%llu until it has "
-              "a snapshot from the leader",
+              "a snapshot from another node",
               (unsigned long long) damage->stall_index);
     (void) storage_damage_note(self, HOME_STEP_FOUND); /* or the next start stalls again */
 }

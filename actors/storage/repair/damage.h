@@ -3,7 +3,7 @@
  * Damage never ends the process. The response depends on which operation fails:
  *
  *   a read, a scrub or a snapshot fails    The node keeps serving what it can read, and asks the
- *                                          leader for a snapshot, which replaces the state.
+ *                                          others for a snapshot, which replaces the state.
  *   records do not match the digest        Storage restarts inside its process, checks again, and
  *                                          does not serve that state any more (recover.c).
  *   an entry, a flush or a cleanup fails   Storage restarts inside its process and rebuilds the
@@ -26,9 +26,21 @@
 #include "actors/storage/storage_actor.h"
 #include "broker/error.h"
 #include "store/home/home.h"
+#include "store/state/state.h"
 
 /* If a turn returns this, the actor is destroyed and created again in the same process. */
 #define STORAGE_RESTART DRAX_EVACATED
+
+/* What rebuilds have left out (lost_keys.c). */
+typedef struct lost {
+    buffer_t ranges;       /* of keys */
+    uint64_t number;       /* of the newest damaged state directory, */
+    size_t newest_at;      /* whose ranges begin here */
+    uint64_t once_applied; /* that state had applied no later entry */
+    state_doubt_t doubt;   /* of the entries up to that one */
+    uint64_t revision;     /* a key with a later revision may once have had another one */
+    bool unsaved;          /* the ranges or the doubt have grown */
+} lost_t;
 
 typedef struct damage {
     home_damage_t note;
@@ -41,8 +53,7 @@ typedef struct damage {
     bool log_damaged;        /* the log was damaged or lost entries, and is not repaired yet */
     uint64_t forgot_ms;      /* when the history in the damaged part was dropped; 0: not yet */
     bool data_lost;          /* a rebuild left something out, and nobody has accepted that yet */
-    buffer_t lost_keys;      /* the key ranges that were left out (lost_keys.c) */
-    uint64_t once_applied; /* the last entry that the damaged state had applied, if that is known */
+    lost_t lost;
     /* The digest for whose lack the last state was set aside; index 0: there is none. */
     message_digest_t majority;
 } damage_t;

@@ -7,9 +7,10 @@
  *
  *   LOST    = range*
  *   range   = start:bin end:bin   msgpack; without `end`, and to the last key if `end` is empty
- *   APPLIED = index:uint          the last entry that the damaged state had applied; 0: not known
+ *   APPLIED = once_applied:uint (doubt:uint revision:uint)?   as in lost_t
  *
- * APPLIED is a file of its own, because release 0.9.0 accepts nothing but ranges in LOST.
+ * APPLIED is a file of its own, because release 0.9.0 accepted nothing but ranges in LOST. The
+ * replay of the entries up to that index can add to both (replay.c).
  *
  * Owns: those files, and which requests touch a range. Must not know: why the keys were lost.
  */
@@ -22,7 +23,7 @@
 
 #define LOST_NAME "LOST"
 #define APPLIED_NAME "APPLIED"
-#define LOST_BYTES (64U << 10) /* beyond, one range takes all further keys */
+#define LOST_BYTES (64U << 10) /* beyond, one range takes all keys */
 #define LOST_FILE_BYTES (LOST_BYTES + 4 * LIMIT_KEY_BYTES)
 
 /* From `start` up to, but without, `end`. An empty `end` is no bound. */
@@ -30,7 +31,11 @@ typedef struct key_range {
     slice_t start, end;
 } key_range_t;
 
-static const slice_t unbounded = {NULL, 0};
+/* The keys of a request, with room for bounds that it does not contain. */
+typedef struct request_keys {
+    key_range_t range;
+    uint8_t start[LIMIT_KEY_BYTES + 1], end[LIMIT_KEY_BYTES + 1];
+} request_keys_t;
 
 /* The first key after `key`. */
 static slice_t successor(slice_t key, uint8_t scratch[LIMIT_KEY_BYTES + 1]) {
@@ -40,51 +45,113 @@ static slice_t successor(slice_t key, uint8_t scratch[LIMIT_KEY_BYTES + 1]) {
     return (slice_t){scratch, key.size + 1};
 }
 
-/* ---- the file ---- */
+/* ---- the files ---- */
 
-void storage_lost_add(buffer_t *ranges, const state_loss_t *loss) {
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    if (ranges->size > LOST_BYTES || loss->after.size > LIMIT_KEY_BYTES)
+/* The ranges of this file begin at `ranges->data + from`. */
+static void range_add(buffer_t *ranges, size_t from, key_range_t range) {
+    if (ranges->size - from > LOST_BYTES)
         return;
-    slice_t next = successor(loss->after, scratch);
-    key_range_t range =
-        loss->single ? (key_range_t){loss->after, next} : (key_range_t){next, loss->before};
     pack_bin(ranges, range.start.data, range.start.size);
     pack_bin(ranges, range.end.data, range.end.size);
-    if (ranges->size <= LOST_BYTES)
+    if (ranges->size - from <= LOST_BYTES)
         return;
-    pack_bin(ranges, range.start.data, range.start.size); /* losses come in the order of keys */
+    pack_bin(ranges, NULL, 0);
     pack_bin(ranges, NULL, 0);
 }
 
-int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges) {
-    const home_damage_t *note = &self->damage.note;
-    char path[LIMIT_PATH_BYTES];
-    buffer_t applied = {0};
-    home_state_path(path, self->home, number);
-    pack_uint(&applied, note->step == HOME_STEP_REBUILD ? note->index : 0);
-    int rc = ranges->failed || applied.failed
-                 ? DRAX_ENOMEM
-                 : fs_replace(self->options.fs, path, APPLIED_NAME, applied.data, applied.size);
-    buffer_free(&applied);
-    return rc ? rc : fs_replace(self->options.fs, path, LOST_NAME, ranges->data, ranges->size);
+void storage_lost_add(buffer_t *ranges, const state_loss_t *loss) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    if (loss->after.size > LIMIT_KEY_BYTES)
+        return;
+    slice_t next = successor(loss->after, scratch);
+    range_add(ranges, 0,
+              loss->single ? (key_range_t){loss->after, next} : (key_range_t){next, loss->before});
 }
 
-static int applied_load(storage_actor_t *self, const char *directory) {
+static int applied_save(storage_actor_t *self, const lost_t *lost) {
+    char path[LIMIT_PATH_BYTES];
+    buffer_t bytes = {0};
+    home_state_path(path, self->home, lost->number);
+    pack_uint(&bytes, lost->once_applied);
+    pack_uint(&bytes, lost->doubt);
+    pack_uint(&bytes, lost->revision);
+    int rc = bytes.failed
+                 ? DRAX_ENOMEM
+                 : fs_replace(self->options.fs, path, APPLIED_NAME, bytes.data, bytes.size);
+    buffer_free(&bytes);
+    return rc;
+}
+
+static void applied_path(const storage_actor_t *self, uint64_t number,
+                         char out[static LIMIT_PATH_BYTES + sizeof APPLIED_NAME]) {
+    home_state_path(out, self->home, number);
+    (void) snprintf(out + strlen(out), sizeof APPLIED_NAME + 1, "/" APPLIED_NAME);
+}
+
+/* Leaves `lost` as it is if there is no file, as after release 0.9.0, or if that is damaged. */
+static int applied_load(storage_actor_t *self, uint64_t number, lost_t *lost) {
     char path[LIMIT_PATH_BYTES + sizeof APPLIED_NAME];
-    uint8_t bytes[16];
+    uint8_t bytes[32];
     size_t size = 0;
-    (void) snprintf(path, sizeof path, "%s/" APPLIED_NAME, directory);
+    applied_path(self, number, path);
     int rc = fs_load(self->options.fs, path, bytes, sizeof bytes, &size);
     if (rc)
-        return rc == DRAX_ENOTFOUND ? 0 : rc; /* release 0.9.0 did not write it */
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
     unpack_t in = unpack_begin((slice_t){bytes, size});
-    uint64_t index = unpack_uint(&in, UINT64_MAX);
-    self->damage.once_applied = MAX_OF(self->damage.once_applied, index);
+    lost_t read = *lost;
+    read.once_applied = unpack_uint(&in, UINT64_MAX);
+    read.doubt =
+        in.rest.size ? (state_doubt_t) unpack_uint(&in, STATE_DOUBT_ALL) : STATE_DOUBT_NONE;
+    read.revision = in.rest.size ? unpack_uint(&in, UINT64_MAX) : 0;
+    if (!in.code)
+        *lost = read;
     return 0;
 }
 
+void storage_applied_note(storage_actor_t *self) {
+    const uint64_t index = MAX_OF(state_applied(self->state), apply_settle_index(&self->apply));
+    (void) applied_save(self, &(lost_t){.number = self->current.number, .once_applied = index});
+}
+
+void storage_applied_forget(storage_actor_t *self) {
+    char path[LIMIT_PATH_BYTES + sizeof APPLIED_NAME];
+    applied_path(self, self->current.number, path);
+    (void) self->options.fs->remove(self->options.fs->self, path);
+}
+
+/* LOST comes last, because it is what keeps the directory. */
+static int files_save(storage_actor_t *self, const lost_t *lost) {
+    char path[LIMIT_PATH_BYTES];
+    const buffer_t *ranges = &lost->ranges;
+    home_state_path(path, self->home, lost->number);
+    int rc = ranges->failed ? DRAX_ENOMEM : applied_save(self, lost);
+    const uint8_t *bytes = ranges->size ? ranges->data + lost->newest_at : NULL;
+    return rc ? rc
+              : fs_replace(self->options.fs, path, LOST_NAME, bytes,
+                           ranges->size - lost->newest_at);
+}
+
+int storage_lost_begin(storage_actor_t *self, const state_rebuilt_t *copy, const buffer_t *ranges) {
+    lost_t lost = {.ranges = *ranges,
+                   .number = self->current.number,
+                   .once_applied = journal_last_index(self->journal)};
+    int rc = applied_load(self, lost.number, &lost);
+    const lost_t *earlier = &self->damage.lost;
+    const bool unfinished = copy->applied < earlier->once_applied;
+    lost.doubt = MAX_OF(copy->doubt, unfinished ? earlier->doubt : STATE_DOUBT_NONE);
+    lost.revision = unfinished ? earlier->revision : copy->revision;
+    return rc ? rc : files_save(self, &lost);
+}
+
+int storage_lost_save(storage_actor_t *self) {
+    lost_t *lost = &self->damage.lost;
+    int rc = lost->unsaved ? files_save(self, lost) : 0;
+    lost->unsaved = rc != 0;
+    return rc;
+}
+
 int storage_lost_load(storage_actor_t *self, uint64_t number) {
+    lost_t *lost = &self->damage.lost;
     char directory[LIMIT_PATH_BYTES];
     char path[LIMIT_PATH_BYTES + sizeof LOST_NAME];
     size_t size = 0;
@@ -93,9 +160,11 @@ int storage_lost_load(storage_actor_t *self, uint64_t number) {
     uint8_t *bytes = malloc(LOST_FILE_BYTES);
     int rc = bytes ? fs_load(self->options.fs, path, bytes, LOST_FILE_BYTES, &size) : DRAX_ENOMEM;
     if (rc == 0)
-        rc = applied_load(self, directory);
+        rc = applied_load(self, number, lost);
     if (rc == 0) {
-        buffer_append(&self->damage.lost_keys, bytes, size);
+        lost->number = number;
+        lost->newest_at = lost->ranges.size;
+        buffer_append(&lost->ranges, bytes, size);
         self->damage.data_lost = true;
         log_error(self->log,
                   "damaged data was left out of the state; the damaged copy is in state/%08llu. To "
@@ -103,7 +172,7 @@ int storage_lost_load(storage_actor_t *self, uint64_t number) {
                   (unsigned long long) number);
     }
     free(bytes);
-    return self->damage.lost_keys.failed ? DRAX_ENOMEM : rc;
+    return lost->ranges.failed ? DRAX_ENOMEM : rc;
 }
 
 /* ---- requests ---- */
@@ -114,7 +183,7 @@ static bool starts_before(slice_t start, slice_t end) {
 
 /* Does a lost range share a key with `wanted`? One lost key counts until it is written again. */
 static bool range_is_lost(storage_actor_t *self, key_range_t wanted) {
-    const buffer_t *ranges = &self->damage.lost_keys;
+    const buffer_t *ranges = &self->damage.lost.ranges;
     unpack_t in = unpack_begin((slice_t){ranges->data, ranges->size});
     while (in.rest.size) {
         key_range_t lost = {.start = unpack_bin(&in)};
@@ -125,27 +194,57 @@ static bool range_is_lost(storage_actor_t *self, key_range_t wanted) {
             continue;
         bool single = lost.end.size == lost.start.size + 1 && !lost.end.data[lost.start.size] &&
                       memcmp(lost.start.data, lost.end.data, lost.start.size) == 0;
-        if (!single || !state_has_key(self->state, lost.start))
+        if (!single || !state_key_revision(self->state, lost.start))
             return true;
     }
     return false;
 }
 
-static bool key_is_lost(storage_actor_t *self, slice_t key) {
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    return range_is_lost(self, (key_range_t){key, successor(key, scratch)}) &&
-           !state_has_key(self->state, key);
+static bool names_one_key(const request_t *operation) {
+    const method_right_t right = method_right(operation->method);
+    return right == METHOD_RIGHT_READ_KEY || right == METHOD_RIGHT_WRITE_KEY || operation->single;
 }
 
-static bool directory_is_lost(storage_actor_t *self, slice_t directory) {
-    uint8_t start[LIMIT_KEY_BYTES + 1];
-    uint8_t end[LIMIT_KEY_BYTES + 1];
-    slice_t prefix = rpc_directory_prefix(directory, start);
-    if (!prefix.size)
-        return range_is_lost(self, (key_range_t){prefix, unbounded});
-    memcpy(end, prefix.data, prefix.size);
-    end[prefix.size - 1]++; /* it is a slash */
-    return range_is_lost(self, (key_range_t){prefix, {end, prefix.size}});
+/* The right that a method needs says which keys it names. Returns false if it names none. */
+static bool keys_find(const request_t *operation, request_keys_t *out) {
+    const method_right_t right = method_right(operation->method);
+    if (names_one_key(operation)) {
+        out->range = (key_range_t){operation->key, successor(operation->key, out->end)};
+    } else if (right == METHOD_RIGHT_READ_RANGE || right == METHOD_RIGHT_WRITE_RANGE) {
+        out->range = (key_range_t){operation->key, operation->end};
+    } else if (right == METHOD_RIGHT_READ_DIRECTORY || right == METHOD_RIGHT_WRITE_DIRECTORY) {
+        const slice_t prefix = rpc_directory_prefix(operation->key, out->start);
+        out->range = (key_range_t){prefix, {out->end, prefix.size}};
+        if (prefix.size) {
+            memcpy(out->end, prefix.data, prefix.size);
+            out->end[prefix.size - 1]++; /* it is a slash */
+        }
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool storage_lost_named(storage_actor_t *self, const request_t *operation) {
+    request_keys_t keys;
+    return keys_find(operation, &keys) && range_is_lost(self, keys.range) &&
+           !(names_one_key(operation) && state_key_revision(self->state, operation->key));
+}
+
+void storage_lost_grow(storage_actor_t *self, const request_t *operation) {
+    lost_t *lost = &self->damage.lost;
+    request_keys_t keys;
+    if (!operation || !keys_find(operation, &keys))
+        keys.range = (key_range_t){};
+    else if (names_one_key(operation) && range_is_lost(self, keys.range))
+        return;
+    range_add(&lost->ranges, lost->newest_at, keys.range);
+    lost->unsaved = true;
+    char shown[STATE_SHOWN_BYTES];
+    state_key_show(shown, keys.range.start);
+    const bool one = operation && names_one_key(operation);
+    log_warning(self->log, "%s '%s' %s left out: a recent write depends on damaged data",
+                one ? "the key" : "keys from", shown, one ? "is" : "on are");
 }
 
 /* A plain put, and the deletion of a directory or a range, do not depend on what was there. */
@@ -155,21 +254,11 @@ static bool write_reads(const request_t *request) {
     return method_right(request->method) == METHOD_RIGHT_WRITE_KEY && request->method != METHOD_PUT;
 }
 
-/* The right that a method needs says which keys it reads. */
 static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
-    method_right_t right = method_right(request->method);
     if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
         return false; /* these report past changes, not whether a key exists */
-    if (write_reads(request))
-        right = right == METHOD_RIGHT_WRITE_KEY     ? METHOD_RIGHT_READ_KEY
-                : right == METHOD_RIGHT_WRITE_RANGE ? METHOD_RIGHT_READ_RANGE
-                                                    : right;
-    if (right == METHOD_RIGHT_READ_KEY || (right == METHOD_RIGHT_READ_RANGE && request->single))
-        return key_is_lost(self, request->key);
-    if (right == METHOD_RIGHT_READ_DIRECTORY)
-        return directory_is_lost(self, request->key);
-    return right == METHOD_RIGHT_READ_RANGE &&
-           range_is_lost(self, (key_range_t){request->key, request->end});
+    const bool reads = method_kind(request->method) != METHOD_KIND_WRITE || write_reads(request);
+    return reads && storage_lost_named(self, request);
 }
 
 static int part_is_lost(void *hint, const request_t *part, bool compare) {
@@ -178,7 +267,7 @@ static int part_is_lost(void *hint, const request_t *part, bool compare) {
 }
 
 bool storage_lost_touched(storage_actor_t *self, const request_t *request) {
-    if (!self->damage.lost_keys.size)
+    if (!self->damage.lost.ranges.size)
         return false;
     return request->method == METHOD_TXN ? txn_visit(request, part_is_lost, self) != 0
                                          : operation_is_lost(self, request);
@@ -191,11 +280,4 @@ bool storage_lost_alone(const storage_actor_t *self) {
     const config_t *config = state_config(self->state);
     const member_t *own = config_member(config, self->identity.node);
     return own && own->role == MEMBER_VOTER && config_voters(config) == 1;
-}
-
-/* An entry that was acknowledged before the damage is replayed as far as possible. */
-bool storage_lost_write(void *actor, const request_t *request) {
-    storage_actor_t *self = actor;
-    return storage_lost_alone(self) && state_applied(self->state) >= self->damage.once_applied &&
-           storage_lost_touched(self, request);
 }

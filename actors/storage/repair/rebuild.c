@@ -3,6 +3,7 @@
  * A node with peers accepts only a copy with the same digest, which it gets if just derived records
  * or the history are damaged. A node without peers has no other source for its data. So it also
  * accepts a copy that lacks the unreadable records, and keeps the damaged directory (lost_keys.c).
+ * The only voter of a paused fleet does not, because the nodes that it has removed may return.
  *
  * Owns: how much may be lost, and the order of the steps on disk. Must not know: what records are.
  *
@@ -11,6 +12,7 @@
 #include <assert.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 #include "store/home/keyed.h"
 
 typedef struct rebuild {
@@ -40,7 +42,7 @@ static state_tolerance_t tolerance_choose(void *hint, uint64_t applied, const co
     if (self->options.salvage)
         return STATE_LOSE_ANYTHING;
     bool alone = config->count == 1 && config_member(config, self->identity.node) &&
-                 !log_adds_members(self, applied);
+                 !config_is_short(config, self->options.voters) && !log_adds_members(self, applied);
     bool doubted = rebuild->manifest_damaged || self->damage.note.step == HOME_STEP_CHECK;
     return alone && !doubted ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
 }
@@ -72,22 +74,30 @@ static int source_open(rebuild_t *rebuild, kv_t **out) {
     return rc ? rc : options->kv_open_damaged(options->kv_hint, out, path, scratch);
 }
 
+/* The members are a placeholder, because a restore replaces them and keeps only whether clients
+ * must authenticate. */
+static state_position_t position_guess(void *hint, uint64_t least) {
+    const storage_actor_t *self = ((const rebuild_t *) hint)->storage;
+    const uint64_t before = journal_first_index(self->journal) - 1;
+    const uint64_t index = MIN_OF(MAX_OF(least, before), journal_last_index(self->journal));
+    return (state_position_t){
+        .index = index,
+        .term = journal_term_at(self->journal, index),
+        .time_ms = journal_time_ms(self->journal),
+        .config = {
+            .level = LEVEL_LAST,
+            .keyed = home_keyed(self->home),
+            .count = 1,
+            .members = {{.id = 1, .role = MEMBER_VOTER, .addr = "lost:1", .raft_addr = "lost:2"}}}};
+}
+
 static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
     storage_actor_t *self = rebuild->storage;
-    uint64_t last = journal_last_index(self->journal);
-    /* A placeholder, because a restore replaces the members and keeps only whether clients must
-     * authenticate. */
-    const config_t config = {
-        .level = LEVEL_LAST,
-        .keyed = self->options.salvage && home_keyed(self->home),
-        .count = 1,
-        .members = {{.id = 1, .role = MEMBER_VOTER, .addr = "lost:1", .raft_addr = "lost:2"}}};
     const state_rebuild_t options = {.hint = rebuild,
                                      .tolerance = tolerance_choose,
                                      .lost = loss_log,
                                      .busy = busy_forward,
-                                     .last = {last, journal_term_at(self->journal, last),
-                                              journal_time_ms(self->journal), &config}};
+                                     .position = position_guess};
     char path[LIMIT_PATH_BYTES];
     kv_t *from = NULL;
     kv_t *to = NULL;
@@ -129,12 +139,13 @@ int storage_state_rebuild(storage_actor_t *self) {
     next.number++;
     int rc = state_copy(&rebuild, &copy);
     if (rc == 0 && !copy.whole)
-        rc = storage_lost_save(self, self->current.number, &rebuild.ranges);
+        rc = storage_lost_begin(self, &copy, &rebuild.ranges);
     buffer_free(&rebuild.ranges);
     if (rc) {
         log_warning(self->log, "the state cannot be rebuilt from its own records: %s",
                     error_text(rc));
         storage_state_remove(&self->options, next.number);
+        storage_applied_forget(self);
         return DRAX_EAGAIN;
     }
     rc = home_current_save(self->options.fs, self->home, &next);

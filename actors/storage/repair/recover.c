@@ -18,9 +18,9 @@
  * (loss.c) and the state is further ahead, the journal restarts after the state.
  *
  * A node whose state is lost still has its whole log and its vote. So it keeps acknowledging and
- * voting, and pulls a snapshot from the leader. It also stands for election, because it may be the
- * only node with the latest entries. If it wins, it sends those entries and transfers leadership.
- * It reads its membership from the file `members` (open.c).
+ * voting, and pulls a snapshot from another node. It also stands for election, because it may be
+ * the only node with the latest entries. If it wins, it sends those entries and transfers
+ * leadership. It reads its membership from the file `members` (open.c).
  *
  * Owns: that choice. Must not know: what is damaged, or how a store is truncated (kv.h).
  *
@@ -70,7 +70,7 @@ void storage_state_set(storage_actor_t *self) {
     storage_history_set(self);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
-    state_lost_set(self->state, storage_lost_write, self);
+    storage_replay_begin(self);
     state_busy_set(self->state, self->options.busy, self->options.hint);
     if (self->options.bulk_delete_keys)
         state_bulk_delete_set(self->state, self->options.bulk_delete_keys);
@@ -101,14 +101,19 @@ static int state_alone(storage_actor_t *self) {
 
 /* Two logs may have the same term at an index, for example those of a cluster and of the one that
  * it has replaced. The entry's time tells them apart. */
+bool storage_entry_is_foreign(storage_actor_t *self, uint64_t index, uint64_t time_ms) {
+    entries_t entries = {0};
+    bool foreign = index >= journal_first_index(self->journal) &&
+                   journal_read(self->journal, index, 1, &entries) == 0 &&
+                   entries.items[0].time_ms != time_ms;
+    entries_clear(&entries);
+    return foreign;
+}
+
 static int origin_check(storage_actor_t *self, sentence_t detail) {
     uint64_t applied = state_applied(self->state);
-    entries_t entries = {0};
-    bool mismatch = !self->options.salvage && applied >= journal_first_index(self->journal) &&
-                    journal_read(self->journal, applied, 1, &entries) == 0 &&
-                    entries.items[0].time_ms != state_time_ms(self->state);
-    entries_clear(&entries);
-    if (!mismatch)
+    if (self->options.salvage ||
+        !storage_entry_is_foreign(self, applied, state_time_ms(self->state)))
         return 0;
     (void) snprintf(detail.text, detail.size,
                     "the state and the write-ahead log come from different data directories: they "
@@ -211,15 +216,15 @@ static int state_await(storage_actor_t *self, const char *reason) {
     storage_phase_set(self, STORAGE_STATE_LOST);
     if (discarded(self)) {
         log_warning(self->log,
-                    "the state was deleted to make room: waiting for a snapshot from the leader");
+                    "the state was deleted to make room: waiting for a snapshot from another node");
         return 0;
     }
     (void) check_demand(self); /* the node still votes on a full disk */
-    log_error(
-        self->log,
-        "the state is lost (%s): waiting for a snapshot from the leader. In a single-node cluster, "
-        "restore a saved snapshot into a new data directory: drax-cli snapshot restore FILE HOME",
-        reason);
+    log_error(self->log,
+              "the state is lost (%s): waiting for a snapshot from another node. In a single-node "
+              "cluster, restore a saved snapshot into a new data directory: "
+              "drax-cli snapshot restore FILE HOME",
+              reason);
     return 0;
 }
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "actors/storage/repair/salvage.h"
-#include "store/record/record.h"
+#include "store/state/internal.h"
 #include "tests/unit/actors/storage_fixture.h"
 
 #define KEYS 300U
@@ -270,9 +270,7 @@ static int chunk_stage(void *hint, uint64_t number, slice_t bytes) {
     return state_staging_add(*staging, number, bytes, state_chunk_last(bytes));
 }
 
-/* Salvages the node's directory, and returns how many keys that has saved. The result must be a
- * state in which all leases and locks can end, and then only the keys without a lease are left. */
-static uint64_t salvage(const fixture_t *node) {
+static state_t *salvaged_open(const fixture_t *node, bool *incomplete) {
     char detail[PATH_BYTES] = "";
     state_staging_t *staging = NULL;
     salvaged_t saved;
@@ -283,6 +281,14 @@ static uint64_t salvage(const fixture_t *node) {
         fail_msg("%s: %s", damage_text, detail);
     EXPECT(state_staging_finish(&staging, &kv) == 0);
     assert_int_equal(state_open(&restored, &kv), 0);
+    *incomplete = saved.incomplete;
+    return restored;
+}
+
+/* Salvages the node's directory, and returns how many keys that has saved. The result must be a
+ * state in which all leases and locks can end, and then only the keys without a lease are left. */
+static uint64_t salvage(const fixture_t *node) {
+    state_t *restored = salvaged_open(node, &(bool){false});
     uint64_t keys = state_keys(restored);
     for (unsigned lease = 1; lease <= 4; lease++) {
         char text[64];
@@ -619,7 +625,7 @@ static void a_history_with_a_hole_is_dropped(void **state) {
 /* ---- an entry that needs damaged data ---- */
 
 /* Makes `node` a running copy of `original`, in whose table the value of d/150 is damaged. */
-static void value_damage(fixture_t *node, const fixture_t *original) {
+static void value_flip(fixture_t *node, const fixture_t *original) {
     const char *table = temp_dir_first(&original->home, "state/*/*.ldb");
     uint8_t *bytes;
     size_t size;
@@ -629,8 +635,12 @@ static void value_damage(fixture_t *node, const fixture_t *original) {
         assert_true(at > bytes); /* the last one: history comes first */
     copy_make(node, original, table, 8 * (size_t) (at - bytes));
     free(bytes);
-    node_start(node);
     (void) snprintf(damage_text, sizeof damage_text, "a damaged value");
+}
+
+static void value_damage(fixture_t *node, const fixture_t *original) {
+    value_flip(node, original);
+    node_start(node);
 }
 
 static void a_member_keeps_its_damaged_state_until_it_has_another(void **state) {
@@ -679,30 +689,336 @@ static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **stat
     fixture_clear(&original);
 }
 
-/* The damaged state had applied the first txn, but had not flushed it. The second one is new. */
-static void an_acknowledged_write_survives_a_crash_after_a_rebuild(void **state) {
-    static const char txn[] = "[0, 1, \"txn\", [[[\"d/150\", \"value\", \"!=\", \"x\"]], "
+static const char TXN[] = "[0, 1, \"txn\", [[[\"d/150\", \"value\", \"!=\", \"x\"]], "
+                          "[[\"put\", [\"%s\", \"v\"]]], []]]";
+
+/* The node may have acknowledged the first txn before it was killed. The second one is new. */
+static void a_replayed_write_that_reads_a_lost_key_loses_its_keys(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    log_command(TXN, "old");
+    replicate(&original);
+    storage_actor_destroy(&original.storage);
+    value_damage(&node, &original);
+    log_command(TXN, "new");
+    for (int life = 0; life < 2; life++) {
+        run(&node, NULL);
+        assert_int_equal(read_key(&node, "old", "v"), RPC_UNAVAILABLE);
+        assert_int_equal(read_key(&node, "new", "v"), RPC_KEY_NOT_FOUND);
+        node_restart(&node);
+    }
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+/* Replays the unflushed entries of `original` on a damaged copy. The lost keys include some with a
+ * TTL, so the revisions are in doubt. */
+static void doubted_replay(fixture_t *node, fixture_t *original) {
+    const home_damage_t found = {.number = 1, .step = HOME_STEP_REBUILD};
+    replicate(original);
+    storage_actor_destroy(&original->storage);
+    value_flip(node, original);
+    assert_int_equal(home_damage_save(&unsynced, node->home.path, &found), 0);
+    node_start(node);
+    run(node, NULL);
+    assert_true(node->storage->damage.lost.doubt >= STATE_DOUBT_NUMBERS);
+}
+
+static void log_expiry(const char *key, uint64_t revision, uint64_t after_ms) {
+    char text[64];
+    (void) snprintf(text, sizeof text, "[\"expire\", [[b\"%s\", %llu]]]", key,
+                    (unsigned long long) revision);
+    log_push((entry_t){.kind = ENTRY_BLOCK, .payload = text_block(0, 0, 0, 0, text, 1)});
+    cluster_log.items[cluster_log.count - 1].time_ms += after_ms;
+}
+
+static void a_replay_misses_no_expiry(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    log_command("[0, 1, \"put\", [\"brief\", \"v\", {\"ttl_ms\": 500}]]");
+    replicate(&original);
+    log_expiry("brief", state_revision(original.storage->state), 1000);
+    replicate(&original);
+    assert_int_equal(state_key_revision(original.storage->state, slice_of_text("brief")), 0);
+    doubted_replay(&node, &original);
+    assert_int_equal(state_key_revision(node.storage->state, slice_of_text("brief")), 0);
+    assert_int_equal(read_key(&node, "brief", "v"), RPC_UNAVAILABLE);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+static void a_replay_gives_out_no_revision_of_an_expiry_again(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    log_expiry("d/152", state_key_revision(original.storage->state, slice_of_text("d/152")),
+               86400000);
+    replicate(&original);
+    const uint64_t revision = state_revision(original.storage->state);
+    assert_int_equal(state_key_revision(original.storage->state, slice_of_text("d/152")), 0);
+    doubted_replay(&node, &original);
+    assert_true(state_revision(node.storage->state) >= revision);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+static void a_replay_reports_the_keys_on_the_lease_of_a_lost_lock(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    log_command("[0, 1, \"lock\", [\"held\", {\"ttl_ms\": 86400000}]]");
+    replicate(&original);
+    log_command("[0, 1, \"put\", [\"beside\", \"v\", {\"lease\": %llu}]]",
+                (unsigned long long) original.storage->state->meta.granted);
+    run(&original, NULL);
+    node_restart(&original);
+    assert_int_equal(read_key(&original, "beside", "v"), RPC_OK);
+    log_command("[0, 1, \"lock\", [\"held\", {\"ttl_ms\": 86400000}]]");
+    doubted_replay(&node, &original);
+    assert_int_equal(read_key(&node, "beside", "v"), RPC_UNAVAILABLE);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+/* Kubernetes writes nothing else. */
+static void a_replay_applies_a_write_that_checks_an_intact_revision(void **state) {
+    static const char txn[] = "[0, 1, \"txn\", [[[\"%s\", \"index\", \"=\", %llu]], "
                               "[[\"put\", [\"%s\", \"v\"]]], []]]";
+    static const char *const keys[] = {"d/000", "d/003", "d/003", "new"};
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const uint64_t index = state_key_revision(original.storage->state, slice_of_text(keys[i]));
+        log_command(txn, keys[i], (unsigned long long) index, keys[i]);
+        replicate(&original);
+    }
+    doubted_replay(&node, &original);
+    assert_int_equal(read_key(&node, "d/000", "v"), RPC_OK);
+    assert_int_equal(read_key(&node, "d/003", "v"), RPC_UNAVAILABLE); /* it was written twice */
+    assert_int_equal(read_key(&node, "new", "v"), RPC_OK);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+/* No client has had its result, so nothing is in doubt. */
+static void the_write_that_finds_the_damage_destroys_nothing(void **state) {
     fixture_t original;
     fixture_t node;
     (void) state;
     original_make(&original, 1);
     value_damage(&node, &original);
-    storage_actor_destroy(&node.storage);
-    log_command(txn, "old");
-    const home_damage_t failed = {
-        .number = 1, .step = HOME_STEP_REBUILD, .index = cluster_log.count};
-    assert_int_equal(home_damage_save(&unsynced, node.home.path, &failed), 0);
-    log_command(txn, "new");
-    node_start(&node);
-    assert_true(node.storage->damage.data_lost);
-    assert_true(state_applied(node.storage->state) < failed.index);
-    node_restart(&node);
     run(&node, NULL);
-    assert_int_equal(read_key(&node, "old", "v"), RPC_OK);
-    assert_int_equal(read_key(&node, "new", "v"), RPC_KEY_NOT_FOUND);
+    log_command(TXN, "d/000");
+    run(&node, NULL);
+    assert_true(node.storage->damage.data_lost);
+    assert_int_equal(read_key(&node, "d/000", "value 000."), RPC_OK);
     fixture_clear(&node);
     fixture_clear(&original);
+}
+
+/* A node that it has removed may return with the data. */
+static void the_only_voter_of_a_paused_fleet_gives_up_no_key(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    value_damage(&node, &original);
+    node.options.voters = 3;
+    node_restart(&node);
+    log_command(TXN, "d/000");
+    run(&node, NULL);
+    assert_int_equal(node.storage->damage.reported, DAMAGE_STALLED);
+    assert_false(node.storage->damage.data_lost);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+/* ---- acknowledged writes that are not flushed ---- */
+
+#define RECENT_WRITES 60U
+#define RECENT_KEYS 30U /* of each kind: d/N0.n are counters, and d/N0.r take all other writes */
+#define BLOCK_STEP_BYTES 2500U
+
+static unsigned drawn(unsigned *seed, unsigned count) {
+    return (unsigned) rand_r(seed) % count;
+}
+
+static uint64_t index_of(const fixture_t *node, const char *key, uint64_t *lease) {
+    user_t user;
+    assert_int_equal(user_load(node->storage->state, slice_of_text(key), &user), 0);
+    *lease = user.exists ? user.record.lease : 0;
+    return user.exists ? user.record.index : 1;
+}
+
+/* Applies a random write, which depends on what the earlier ones have left. */
+static void recent_write(fixture_t *node, unsigned *seed, unsigned number) {
+    char key[16], other[16], counter[16];
+    (void) snprintf(key, sizeof key, "d/%02u0.r", drawn(seed, RECENT_KEYS));
+    (void) snprintf(other, sizeof other, "d/%02u0.r", drawn(seed, RECENT_KEYS));
+    (void) snprintf(counter, sizeof counter, "d/%02u0.n", drawn(seed, RECENT_KEYS));
+    uint64_t token, own;
+    const unsigned long long index = index_of(node, key, &own);
+    const unsigned long long lease = node->storage->state->meta.granted;
+    (void) index_of(node, other, &token);
+    const unsigned long long fence = token ? token : lease;
+    switch (drawn(seed, 13)) {
+    case 0:
+        log_command("[0, 1, \"add\", [\"%s\", \"1\"]]", counter);
+        break;
+    case 1: /* often a retry */
+        log_command("[0, 1, \"add\", [\"d/100.n\", \"1\", {\"client\": \"r\", \"seq\": %u}]]",
+                    1 + number / 50);
+        break;
+    case 2:
+        log_command("[0, 1, \"txn\", [[[\"%s\", \"value\", \">\", \"3\"]], [[\"put\", [\"%s\", "
+                    "\"%u\"]]], [[\"delete\", [\"%s\"]]]]]",
+                    other, key, number, key);
+        break;
+    case 3:
+        log_command("[0, 1, \"atomic_put\", [\"%s\", \"%u\", %llu]]", key, number, index);
+        break;
+    case 4:
+        log_command("[0, 1, \"lease_grant\", [86400000]]");
+        break;
+    case 5:
+        log_command("[0, 1, \"put\", [\"%s\", \"%u\", {\"lease\": %llu}]]", key, number, lease);
+        break;
+    case 6:
+        log_command("[0, 1, \"lease_revoke\", [%llu]]", own > 1 ? own : lease + 1);
+        break;
+    case 7:
+    case 8:
+        log_command("[0, 1, \"lock\", [\"%s\", {\"ttl_ms\": 86400000}]]", key);
+        break;
+    case 9:
+        log_command("[0, 1, \"put\", [\"%s\", \"%u\", {\"fence\": [\"%s\", %llu]}]]", key, number,
+                    other, fence);
+        break;
+    case 10:
+        log_command("[0, 1, \"unlock\", [\"%s\", %llu]]", other, fence);
+        break;
+    case 11:
+        log_command("[0, 1, \"delete_range\", [\"%s\", \"%s~\"]]", key, key);
+        break;
+    default:
+        log_command("[0, 1, \"put\", [\"%s\", \"%u\"]]", key, number);
+    }
+    replicate(node);
+}
+
+/* A killed node with everything in a table, except for its last RECENT_WRITES. */
+static void recent_make(fixture_t *node, unsigned seed) {
+    original_make(node, 1);
+    node_start(node);
+    log_members(1);
+    cluster_log.items[cluster_log.count - 1].config->level = LEVEL_LAST;
+    for (unsigned i = 0; i < RECENT_KEYS; i++) {
+        log_command("[0, 1, \"put\", [\"d/%02u0.n\", \"100\"]]", i);
+        log_command("[0, 1, \"put\", [\"d/%02u0.r\", \"%u\"]]", i, i);
+    }
+    run(node, NULL);
+    for (unsigned number = 0; number < 2 * RECENT_WRITES; number++) {
+        if (number == RECENT_WRITES) {
+            run(node, NULL);
+            node_restart(node);
+        }
+        recent_write(node, &seed, number);
+    }
+    assert_int_equal(state_flushed(node->storage->state), cluster_log.count - RECENT_WRITES);
+    storage_actor_destroy(&node->storage);
+}
+
+/* Returns how many of the recent keys are lost. `storage` is NULL for a salvaged state, in which
+ * those are absent. */
+static unsigned recent_compare(state_t *state, storage_actor_t *storage, state_t *whole) {
+    unsigned lost = 0;
+    for (unsigned i = 0; i < 2 * RECENT_KEYS; i++) {
+        char key[16];
+        (void) snprintf(key, sizeof key, "d/%02u0.%c", i / 2, "nr"[i % 2]);
+        const request_t get = {.method = METHOD_GET, .key = slice_of_text(key)};
+        user_t found, right;
+        assert_int_equal(user_load(whole, get.key, &right), 0);
+        if ((storage && storage_lost_touched(storage, &get)) || user_load(state, get.key, &found) ||
+            (!storage && right.exists && !found.exists)) {
+            lost++;
+        } else if (found.exists != right.exists ||
+                   (found.exists && slice_compare(found.record.value, right.record.value) != 0)) {
+            fail_msg("%s: %s is wrong", damage_text, key);
+        }
+    }
+    return lost;
+}
+
+static void recent_salvage_check(const fixture_t *node, state_t *whole) {
+    bool incomplete;
+    state_t *saved = salvaged_open(node, &incomplete);
+    EXPECT(recent_compare(saved, nullptr, whole) == 0 || incomplete);
+    state_close(&saved);
+}
+
+/* Returns whether the replay has had to leave out a write. */
+static bool recent_check(fixture_t *node, state_t *whole, bool crashes) {
+    const home_damage_t found = {.number = 1, .step = HOME_STEP_REBUILD};
+    assert_int_equal(home_damage_save(&unsynced, node->home.path, &found), 0);
+    node_start(node);
+    if (crashes) {
+        replicate(node);
+        node_restart(node);
+    }
+    run(node, NULL);
+    if (node->storage->phase != STORAGE_SERVING)
+        return false; /* it answers no linearizable read */
+    for (int life = 0; life < 2; life++, node_restart(node)) {
+        (void) recent_compare(node->storage->state, node->storage, whole);
+        EXPECT(state_revision(node->storage->state) >= state_revision(whole));
+    }
+    return node->storage->damage.lost.doubt >= STATE_DOUBT_LOCKS;
+}
+
+static void no_flipped_bit_gives_a_recent_write_a_wrong_result(void **state) {
+    (void) state;
+    const char *wanted = getenv("DRAX_TEST_FLIPS");
+    unsigned doubted = 0;
+    for (unsigned seed = 1; seed <= (wanted ? strtoul(wanted, NULL, 10) / 10 : 1); seed++) {
+        fixture_t original, healthy, node;
+        recent_make(&original, seed);
+        copy_make(&healthy, &original, "", 0);
+        node_start(&healthy);
+        run(&healthy, NULL);
+        glob_t tables;
+        assert_int_equal(glob(temp_dir_path(&original.home, "state/*/*.ldb"), 0, NULL, &tables), 0);
+        for (char **table = tables.gl_pathv; *table; table++) {
+            struct stat status;
+            assert_int_equal(stat(*table, &status), 0);
+            for (size_t at = seed; at < (size_t) status.st_size; at += BLOCK_STEP_BYTES) {
+                (void) snprintf(damage_text, sizeof damage_text, "seed %u, %s, byte %zu", seed,
+                                *table, at);
+                copy_make(&node, &original, *table, 8 * at);
+                recent_salvage_check(&node, healthy.storage->state);
+                fixture_clear(&node);
+                copy_make(&node, &original, *table, 8 * at);
+                doubted += recent_check(&node, healthy.storage->state, at / BLOCK_STEP_BYTES % 2);
+                fixture_clear(&node);
+            }
+        }
+        globfree(&tables);
+        fixture_clear(&healthy);
+        fixture_clear(&original);
+    }
+    assert_true(doubted > 0);
 }
 
 /* ---- other kinds of damage ---- */
@@ -789,7 +1105,14 @@ int main(void) {
         cmocka_unit_test(a_history_with_a_hole_is_dropped),
         cmocka_unit_test(a_member_keeps_its_damaged_state_until_it_has_another),
         cmocka_unit_test(a_node_that_is_alone_goes_on_without_what_it_cannot_read),
-        cmocka_unit_test(an_acknowledged_write_survives_a_crash_after_a_rebuild),
+        cmocka_unit_test(a_replayed_write_that_reads_a_lost_key_loses_its_keys),
+        cmocka_unit_test(a_replay_misses_no_expiry),
+        cmocka_unit_test(a_replay_gives_out_no_revision_of_an_expiry_again),
+        cmocka_unit_test(a_replay_reports_the_keys_on_the_lease_of_a_lost_lock),
+        cmocka_unit_test(a_replay_applies_a_write_that_checks_an_intact_revision),
+        cmocka_unit_test(the_write_that_finds_the_damage_destroys_nothing),
+        cmocka_unit_test(the_only_voter_of_a_paused_fleet_gives_up_no_key),
+        cmocka_unit_test(no_flipped_bit_gives_a_recent_write_a_wrong_result),
         cmocka_unit_test(files_that_only_refer_to_others_are_recreated),
         cmocka_unit_test(a_log_that_is_damaged_while_the_node_runs_is_repaired),
         cmocka_unit_test(a_failure_that_survives_a_rebuild_does_not_loop),
