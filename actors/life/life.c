@@ -284,6 +284,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .machine = home_machine(self->options.home),
                                  .witness = witness ? self->witness : NULL,
                                  .join = self->options.settings->peer_count > 0,
+                                 .voters = self->options.settings->voters,
                                  .wall_s = wall_s,
                                  .clock_ms = clock_now_ms,
                                  .keyed = self->security.on,

@@ -19,8 +19,8 @@
 
 /* How long the leader asks for one index: ten heartbeats. */
 #define DIGESTS_ROUND_MS 1000u
-/* Between two attempts to break a tie. A voter that cannot apply makes each of them fail. */
-#define DIGESTS_TIE_PAUSE_MS 5000u
+/* Between two renewals. A voter that cannot apply makes each attempt to break a tie fail. */
+#define DIGESTS_RENEW_PAUSE_MS 5000u
 
 /* This node's digest at `index`. Returns false if the node has not reached it, or has dropped
  * it. */
@@ -60,14 +60,14 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed) {
 
 static const char *const damage_texts[DAMAGE_KINDS] = {
     [DAMAGE_UNREADABLE] = "a part of this node's state is damaged, and reads of that part fail. It "
-                          "is restored as soon as a healthy node leads. Without one, restore a "
+                          "is restored as soon as a healthy node runs. Without one, restore a "
                           "backup, or save the rest with drax-cli snapshot save --home",
     [DAMAGE_STALLED] = "this node's state is damaged, and it cannot apply writes. It is restored "
-                       "as soon as a healthy node leads. Without one, restore a backup, or save "
+                       "as soon as a healthy node runs. Without one, restore a backup, or save "
                        "the rest with drax-cli snapshot save --home",
     [DAMAGE_STATE_LOST] =
         "this node's state is damaged or missing, or was deleted for space, and it "
-        "serves no reads. It is restored as soon as a healthy node leads. Without one, "
+        "serves no reads. It is restored as soon as a healthy node runs. Without one, "
         "restore a backup, or save the rest with drax-cli snapshot save --home",
     [DAMAGE_DATA_LOST] =
         "data was damaged on this node's disk, and no other node had a copy. "
@@ -151,12 +151,11 @@ static bool round_lacks_a_voter(const raft_actor_t *self, const round_t *round) 
     return round->count < expected;
 }
 
-/* A voter that has restarted or installed a snapshot has no digest until the next multiple of
- * DIGEST_STEP. An idle cluster would never get there, so that voter could not break a tie. */
-static void next_digest_reach(raft_actor_t *self, uint64_t now_ms) {
-    if (now_ms < self->digests.tie_ms || raft_cluster_full(self->core))
+/* Digests exist only at the multiples of DIGEST_STEP, which an idle cluster would never reach. */
+void raft_digests_renew(raft_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->digests.renew_ms || raft_cluster_full(self->core))
         return;
-    self->digests.tie_ms = now_ms + DIGESTS_TIE_PAUSE_MS;
+    self->digests.renew_ms = now_ms + DIGESTS_RENEW_PAUSE_MS;
     for (unsigned i = 0; i < DIGEST_STEP; i++)
         if (raft_append_noop(self->core))
             return; /* until the next attempt */
@@ -174,8 +173,9 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     const round_t round = round_gather(self);
     digests->round_ms = now_ms + DIGESTS_ROUND_MS;
     message_digest_t agreed = round_judge(self, &round);
+    /* A voter that has restarted or installed a snapshot has no digest to break a tie with. */
     if (digests->disputed && !agreed.index && round_lacks_a_voter(self, &round))
-        next_digest_reach(self, now_ms);
+        raft_digests_renew(self, now_ms);
     digests->agreed = agreed;
     digests->asked = digests->last;
     uint64_t own;

@@ -224,8 +224,14 @@ static void step_take(raft_actor_t *self, const seats_step_t *step) {
 static void releases_give(raft_actor_t *self, seats_facts_t *facts, uint64_t now_ms) {
     for (seats_member_t *member = facts->members; member < facts->members + facts->count;
          member++) {
-        if (member->notice.stop != SEATS_WAITS || !seats_release(facts, member))
+        if (member->notice.stop != SEATS_WAITS)
             continue;
+        if (!seats_release(facts, member)) {
+            /* The fleet may shrink to one state, so a wrong one must be found before that. */
+            if (member->stop_ms >= RAFT_ELECTION_TIMEOUT_MS)
+                raft_digests_renew(self, now_ms);
+            continue;
+        }
         member->notice.stop = SEATS_GOES;
         if (member->leader) {
             raft_stay_end(self, RELEASED_TEXT);

@@ -17,6 +17,7 @@
  *   member_log.c     logs changes of the membership, and members that are unreachable
  *   changes.c        records the recent changes of members and leaders
  *   digests.c        checks that all nodes have the same state
+ *   repair.c         chooses the node that replaces a damaged state
  *   pull.c           fetches a snapshot
  *   push.c           sends snapshots
  *   metrics.c        metrics
@@ -48,9 +49,6 @@
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
 #define RAFT_PULL_STALL_MS 4000u
-/* The pause between two attempts to replace a damaged state that still serves (receive.c). */
-#define RAFT_REPAIR_PAUSE_MS 500u
-#define RAFT_REPAIR_PAUSE_MAX_MS 30000u
 #define RAFT_ADMIN_MS 3500u
 #define RAFT_ADMIN_HEAR_MS 2000u /* the longest wait to hear a member that has just started */
 #define RAFT_FLOOR_MS 5000u /* by then, a leader of this release has raised the cluster version */
@@ -74,7 +72,7 @@ typedef struct admin_request {
 /* A snapshot that this node fetches (pull.c). */
 typedef struct pull {
     uint64_t from; /* 0: none */
-    uint64_t term; /* in which `from` was last asked as the leader */
+    uint64_t term; /* in which `from` was last asked as the leader; 0: it was not */
     uint64_t session;
     uint64_t chunk, next, asked;
     bool ended;   /* the last chunk has arrived */
@@ -150,17 +148,25 @@ typedef struct told_digest {
 typedef struct digests {
     message_digest_t kept[DIGESTS_KEPT]; /* this node's, in a ring */
     size_t next;
-    uint64_t last;                       /* the newest index */
-    uint64_t wanted;                     /* by the leader */
-    damage_kind_t damage;                /* as storage last reported */
-    bool disputed;                       /* the voters' states differ, and none has a majority */
-    uint64_t repair_ms, repair_pause_ms; /* the next attempt to replace it, and the last pause */
+    uint64_t last;        /* the newest index */
+    uint64_t wanted;      /* by the leader */
+    damage_kind_t damage; /* as storage last reported */
+    bool disputed;        /* the voters' states differ, and none has a majority */
     /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;
-    uint64_t tie_ms;         /* the earliest next attempt to break a tie */
+    uint64_t renew_ms;       /* the earliest next raft_digests_renew */
     message_digest_t agreed; /* in the round before */
 } digests_t;
+
+/* The attempts to replace this node's state (repair.c). */
+typedef struct repair {
+    uint64_t due_ms, pause_ms; /* the next attempt, and the last pause */
+    uint64_t source;           /* the last one that was asked in turn */
+    bool leader_asked;         /* by the last attempt, out of turn */
+    config_t met;              /* nodes of this cluster that are no members, in no order */
+    size_t met_next;
+} repair_t;
 
 typedef struct timed_beat {
     uint64_t term; /* 0: no heartbeat is being timed */
@@ -306,6 +312,7 @@ struct raft_actor {
     pull_t pull;
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
+    repair_t repair;
     metrics_t metrics;
     changes_t changes;
     quorum_rtt_t quorum_rtt;
@@ -441,6 +448,12 @@ void raft_status_changed(raft_actor_t *self);
 void raft_status_send(raft_actor_t *self); /* to the gateway */
 void raft_clock_send(raft_actor_t *self);  /* to storage; nothing without a core */
 
+/* repair.c */
+/* Storage needs a new state, though its log may be whole, and says so every second. */
+void raft_repair_ask(raft_actor_t *self, uint64_t now_ms);
+/* A node of this cluster that is no member has been found at its address. */
+void raft_repair_met(raft_actor_t *self, const member_t *node);
+
 /* pull.c */
 /* Cancels any pull that is in progress. */
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms);
@@ -498,6 +511,8 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest);
 /* Takes storage's report of what is wrong with this node's state. */
 void raft_damage_set(raft_actor_t *self, damage_kind_t damage);
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
+/* On the leader: has the present states compared soon, unless that was just done. */
+void raft_digests_renew(raft_actor_t *self, uint64_t now_ms);
 /* Call for each message before it is sent and after it arrives. Only heartbeats and their results
  * are affected. */
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);

@@ -109,6 +109,10 @@ void raft_members_connect(raft_actor_t *self) {
     moved_places(self, config, &places);
     moved_places(self, extra, &others);
     raft_refused_addresses(self, &places);
+    const config_t *met = self->digests.damage ? &self->repair.met : &config_none;
+    for (size_t i = 0; i < met->count && places.count < LIMIT_MEMBERS; i++)
+        if (!config_member(&places, met->members[i].id))
+            places.members[places.count++] = met->members[i];
     self->post->peers(self->post->self, self->node, &places, &others);
 }
 
@@ -140,8 +144,12 @@ void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t
 }
 
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms) {
-    const member_t *known = self->core ? config_member(members_known(self), member->id) : NULL;
-    if (!known || member->id == self->node)
+    if (!self->core || member->id == self->node)
+        return;
+    if (!config_member(raft_config(self->core), member->id))
+        raft_repair_met(self, member);
+    const member_t *known = member_known(self, member->id);
+    if (!known)
         return;
     if (strcmp(known->raft_addr, member->raft_addr) == 0)
         moved_forget(self, member->id, now_ms);

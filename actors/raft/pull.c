@@ -1,4 +1,4 @@
-/* pull.c: fetches a snapshot from the leader.
+/* pull.c: fetches a snapshot from the leader, or from another node that has a state.
  *
  * Owns: which chunks are requested. Must not know: what the chunks contain, and why the snapshot is
  * needed.
@@ -51,7 +51,7 @@ static void ask(raft_actor_t *self, uint64_t now_ms) {
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     raft_pull_end(self);
     self->pull.from = from;
-    self->pull.term = raft_term(self->core);
+    self->pull.term = from == raft_leader(self->core) ? raft_term(self->core) : 0;
     self->pull.begun_ms = now_ms;
     self->pull.window = 1;
     self->pull.patience_ms = RAFT_PULL_RETRY_MS;
@@ -82,7 +82,7 @@ static void reelection_follow(raft_actor_t *self, uint64_t now_ms) {
 /* The new leader may send entries instead of an offer, and then nothing else would end the pull. */
 static bool abandoned(const raft_actor_t *self, uint64_t now_ms) {
     uint64_t leader = self->core ? raft_leader(self->core) : 0;
-    return leader && leader != self->pull.from && !staging(&self->pull) &&
+    return leader && leader != self->node && leader != self->pull.from && !staging(&self->pull) &&
            !raft_pull_advances(self, now_ms);
 }
 
@@ -115,13 +115,20 @@ static void window_widen(pull_t *self, const payload_t *chunk) {
     self->window = MAX_OF(MIN_OF(self->window + 1, most), 1u);
 }
 
+/* A snapshot that the log does not have would replace the log. Only a leader may cause that,
+ * because another node may have an abandoned history. */
+static bool snapshot_fits(const raft_actor_t *self, const message_t *first) {
+    return (self->pull.term && first->term == self->pull.term) ||
+           raft_log_has(self->core, first->snapshot.index, first->snapshot.snapshot_term);
+}
+
 void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     pull_t *pull = &self->pull;
     const message_snapshot_t *chunk = &message->snapshot;
     if (message->from != pull->from || chunk->chunk != pull->next || pull->next >= pull->asked ||
         pull->ended)
         return;
-    if (chunk->code) {
+    if (chunk->code || (!pull->session && !snapshot_fits(self, message))) {
         if (pull->resumed)
             raft_pull_begin(self, pull->from, now_ms);
         else

@@ -97,10 +97,13 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
     const message_snapshot_t *wanted = &message->snapshot;
     push_t *push = push_find(self, message->from, wanted->session);
     if (!push) {
-        /* A former leader begins no transfer. Storage continues one that this actor has forgotten,
-         * or says that it has ended, so that the peer turns to the new leader. */
-        if (wanted->session || raft_role(self->core) == RAFT_LEADER)
+        /* Storage continues a transfer that this actor has forgotten, or says that it has ended. */
+        const bool trusted = self->digests.damage == DAMAGE_NONE && !self->digests.disputed;
+        message_t refusal = {.kind = MESSAGE_SNAPSHOT_CHUNK, .snapshot.code = DRAX_EAGAIN};
+        if (wanted->session || trusted || raft_role(self->core) == RAFT_LEADER)
             storage_ask(self, message->from, wanted->session, wanted->chunk);
+        else
+            raft_actor_peer(self, message->from, &refusal);
         return;
     }
     push->used_ms = now_ms;

@@ -59,34 +59,6 @@ static void staged(raft_actor_t *self, const message_snapshot_t *staged, uint64_
     raft_pull_staged(self, staged, now_ms);
 }
 
-/* Pulls the leader's snapshot, or transfers leadership so that there is a leader to pull it from.
- * Returns false if neither can begin now. */
-static bool repair_begin(raft_actor_t *self, uint64_t now_ms) {
-    uint64_t leader = self->core ? raft_leader(self->core) : 0;
-    if (!leader || leader == self->pull.from)
-        return false;
-    if (leader == self->node)
-        return raft_transfer_rotate(self->core) == 0;
-    if (raft_pull_advances(self, now_ms))
-        return false;
-    raft_pull_begin(self, leader, now_ms);
-    return true;
-}
-
-/* Storage needs a new state, though its log may be whole, and says so every second. A node that
- * still serves pauses longer after each attempt, because all nodes may be damaged. Time in which it
- * could make no attempt does not count, so the repair begins as soon as a peer is back. */
-static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
-    digests_t *digests = &self->digests;
-    bool serves = digests->damage == DAMAGE_UNREADABLE;
-    if ((serves && now_ms < digests->repair_ms) || !repair_begin(self, now_ms))
-        return;
-    uint64_t pause_ms = digests->repair_pause_ms * 3 / 2 + RAFT_REPAIR_PAUSE_MS;
-    digests->repair_pause_ms =
-        pause_ms < RAFT_REPAIR_PAUSE_MAX_MS ? pause_ms : RAFT_REPAIR_PAUSE_MAX_MS;
-    digests->repair_ms = now_ms + digests->repair_pause_ms;
-}
-
 void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     switch (message->kind) {
     case MESSAGE_OPENED:
@@ -104,7 +76,7 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         raft_push_chunk(self, message, now_ms);
         break;
     case MESSAGE_SNAPSHOT_FETCH:
-        state_wanted(self, now_ms);
+        raft_repair_ask(self, now_ms);
         break;
     case MESSAGE_SNAPSHOT_STAGED:
         staged(self, &message->snapshot, now_ms);

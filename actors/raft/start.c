@@ -300,6 +300,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     self->restored = opened->restored;
     self->confirmed = opened->confirmed;
     self->digests = (digests_t){0}; /* it may be another state */
+    self->repair = (repair_t){};
     self->gateway_boot = opened->gateway_boot;
     self->no_space = opened->no_space;
     if (opened->doubt == RAFT_DOUBT_FORKED) {

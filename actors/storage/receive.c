@@ -1,4 +1,4 @@
-/* receive.c: receives a snapshot from the leader, and installs it.
+/* receive.c: receives a snapshot from another node, and installs it.
  *
  * The flusher's thread stores the chunks in a new state directory. After the last chunk, replacing
  * the file CURRENT commits the new state. Then the journal restarts after the snapshot, and raft
@@ -133,7 +133,9 @@ void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
     const message_snapshot_t *chunk = &message->snapshot;
     if (!self->opened || !staging_takes(staging, chunk) || staging_complete(&self->staging))
         return; /* raft asks again */
-    if (superseded(self, chunk)) {
+    const bool foreign = chunk->chunk == 0 && in_journal(self, chunk) &&
+                         storage_entry_is_foreign(self, chunk->index, chunk->time_ms);
+    if (foreign || superseded(self, chunk)) {
         staged_send(self, chunk->session, chunk->chunk, false, DRAX_EEXIST);
         return;
     }
@@ -184,7 +186,7 @@ static int install(storage_actor_t *self) {
     if (rc)
         return rc;
     if (repairs && !home_state_discarded(self->options.fs, self->home, old_number))
-        storage_state_repaired(self, "the state was replaced by the leader's");
+        storage_state_repaired(self, "the state was replaced by another node's");
     storage_phase_set(self, STORAGE_SERVING);
     storage_state_remove(&self->options, old_number);
     log_info(self->log, "snapshot installed index=%llu term=%llu keys=%llu",
@@ -199,7 +201,7 @@ uint64_t storage_ask_ms(const storage_actor_t *self) {
     return self->staging.asked_ms + STORAGE_ASK_MS;
 }
 
-/* Raft knows who leads; a pull that is under way goes on. */
+/* Raft knows whom to ask; a pull that is under way goes on. */
 static void state_ask(storage_actor_t *self, uint64_t now_ms) {
     if (now_ms < storage_ask_ms(self))
         return;

@@ -56,24 +56,25 @@ typedef struct storage_options {
     uint64_t keep_ms;     /* history is also kept while it is younger than this, if there is room */
     bool keep_bytes_firm; /* `keep_bytes` bounds the history even while it is that young */
     uint64_t keep_most_bytes; /* that bound; it is computed from the other options */
-    bool keep_previous;   /* the history keeps the pair that each change replaces */
-    uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
-    uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
-    bool memory_advisory;  /* that limit only sizes caches and buffers, and fails no request */
+    bool keep_previous;       /* the history keeps the pair that each change replaces */
+    uint64_t slice_bytes;     /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
+    uint64_t memory_bytes;    /* that this actor may use; 0: there is no limit */
+    bool memory_advisory;     /* that limit only sizes caches and buffers, and fails no request */
     uint64_t volume_bytes; /* the size of the home's file system; 0: no reserve is kept (space.h) */
     uint64_t quota_bytes;  /* that the state may take on disk; 0: there is no quota */
+    uint32_t voters;       /* the setting; 0: this is no fleet */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */
     bool salvage;
     /* Called now and then within a turn that takes long; may be NULL. */
     void (*busy)(void *hint);
     void *hint;
-    uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
+    uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     uint64_t (*clock_ms)(void); /* that of the turns, to time the disk within one; may be NULL */
     /* The clock by which TTLs run while the store is closed (closed_time.h). NULL: they pause. */
     uint64_t (*boot_clock_ms)(void);
     uint64_t boot_clock_id; /* differs if two readings of that clock may not be comparable */
     bool before_gateway;    /* the gateway does not start until this actor is ready */
-    bool slow_disk;             /* use the sync thread however fast the syncs are; for tests */
+    bool slow_disk;         /* use the sync thread however fast the syncs are; for tests */
     /* home_leftovers_check, which reads the real file system. NULL if `fs` is a simulated one. */
     int (*leftovers_check)(const char *home, char *detail, size_t detail_size);
 } storage_options_t;

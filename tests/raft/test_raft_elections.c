@@ -475,12 +475,10 @@ static void a_transfer_keeps_a_target_that_was_told_to_campaign(void **state) {
     (void) state;
     raft_t *core = core_leader(3);
     core_acknowledge(core, 3, CORE_LAST + 1);
-    assert_int_equal(raft_transfer_rotate(core), 0);
+    assert_int_equal(raft_transfer(core, 0), 0);
     assert_non_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 3));
 
     core_acknowledge(core, 2, CORE_LAST + 1); /* a new transfer would now choose node 2 */
-    assert_int_equal(raft_transfer_rotate(core), 0);
-    assert_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 2));
     assert_int_equal(raft_transfer(core, 0), 0);
     assert_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 2));
     raft_destroy(&core);

@@ -209,21 +209,6 @@ static void waits_longer_for_a_large_entry(void **state) {
     assert_int_equal(patience_ms(100, false, 60000), 60000);
 }
 
-/* ---- the transfer target ---- */
-
-/* Otherwise two nodes with damaged states could choose each other forever. */
-static void rotation_reaches_every_voter(void **state) {
-    (void) state;
-    timed_t *cluster = cluster_led(5, 1);
-    for (uint64_t id = 1; id <= 5; id++) {
-        assert_int_equal(raft_transfer_rotate(core_of(cluster, id)), 0);
-        sim_process(&cluster->sim, sim_node(&cluster->sim, id));
-        timed_run(cluster, TIMEOUT_MS / 2);
-        assert_int_equal(raft_role(core_of(cluster, id % 5 + 1)), RAFT_LEADER);
-    }
-    timed_destroy(&cluster);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stays_if_all_disks_are_slow),
@@ -237,7 +222,6 @@ int main(void) {
         cmocka_unit_test(steps_down_if_its_entries_are_lost),
         cmocka_unit_test(does_not_come_back_while_its_entries_are_lost),
         cmocka_unit_test(waits_longer_for_a_large_entry),
-        cmocka_unit_test(rotation_reaches_every_voter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

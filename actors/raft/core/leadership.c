@@ -78,22 +78,19 @@ static bool others_are_active(const raft_t *self) {
 
 /* ---- the transfer target ---- */
 
-static bool better(const raft_t *self, const progress_t *a, const progress_t *b, bool rotate) {
+static bool better(const raft_t *self, const progress_t *a, const progress_t *b) {
     if (space_left(self, a) != space_left(self, b))
         return space_left(self, a);
     if (a->missed != b->missed)
         return a->missed < b->missed;
-    if (rotate) /* the subtraction wraps, so the lowest id follows the highest */
-        return a->id - self->options.id < b->id - self->options.id;
     return a->match != b->match ? a->match > b->match : a->levels && !b->levels;
 }
 
-const progress_t *leadership_target(const raft_t *self, uint64_t index, bool rotate) {
+const progress_t *leadership_target(const raft_t *self, uint64_t index) {
     const progress_t *best = NULL;
     for (size_t i = 0; i < self->leading.peer_count; i++) {
         const progress_t *peer = &self->leading.peers[i];
-        if (peer_active(self, peer) && peer->match >= index &&
-            (!best || better(self, peer, best, rotate)))
+        if (peer_active(self, peer) && peer->match >= index && (!best || better(self, peer, best)))
             best = peer;
     }
     return best;
@@ -139,7 +136,7 @@ void leadership_measure(raft_t *self) {
     sample_t *sample = &self->leading.sample;
     if (sample->state == SAMPLE_SENT) {
         sample->others_ms = self->now_ms - sample->begun_ms;
-        if (others_are_quorum(self, keeps_up) && leadership_target(self, sample->index, false))
+        if (others_are_quorum(self, keeps_up) && leadership_target(self, sample->index))
             sample->state = SAMPLE_ACKNOWLEDGED;
     }
     if (sample->state != SAMPLE_NONE && self->log.durable >= sample->index) {
@@ -189,7 +186,7 @@ static bool sends_snapshot(const raft_t *self) {
 /* A leader that still works transfers leadership only to a node that holds `index` and reports that
  * it has space. */
 static step_down_t transfer_for(raft_t *self, raft_step_down_t reason, uint64_t index) {
-    const progress_t *target = leadership_target(self, index, false);
+    const progress_t *target = leadership_target(self, index);
     if (self->leading.transfer_to || !target || !target->levels || target->no_space)
         return (step_down_t){0};
     self->leading.sample.score = 0; /* if the transfer fails, writes are not held up again soon */

@@ -443,6 +443,10 @@ uint64_t raft_last_term(const raft_t *self) {
     return log_term(&self->log, self->log.last);
 }
 
+bool raft_log_has(const raft_t *self, uint64_t index, uint64_t term) {
+    return term && index <= self->log.durable && log_term(&self->log, index) == term;
+}
+
 uint64_t raft_last_index(const raft_t *self) {
     return self->log.last;
 }

@@ -222,9 +222,6 @@ bool raft_below_floor(const raft_t *self);
  * Proposals are refused (DRAX_EAGAIN) until it succeeds or an election timeout passes.
  * DRAX_ENOTLEADER, DRAX_ENOTFOUND. */
 int raft_transfer(raft_t *self, uint64_t id);
-/* The same, for a leader that needs a snapshot itself. The target is the next voter by id that has
- * acknowledged an entry of this term, so leadership reaches a healthy voter if there is one. */
-int raft_transfer_rotate(raft_t *self);
 
 /* A leader that cannot go on (its storage is gone, its disk stalls) tells the most up-to-date
  * active voter to stand at once, without waiting until that one has everything: who lacks a
@@ -331,6 +328,10 @@ raft_doubt_t raft_doubt(const raft_t *self); /* what the next core is to be told
 bool raft_only_voter(const raft_t *self);    /* by the latest membership */
 /* Whether this node ignores `leader` in `term`, because that leader's history cannot be its own. */
 bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term);
+/* Whether the candidate's log is at least as up to date as this node's. */
+bool election_log_fresh(const raft_t *self, const message_vote_t *vote);
+/* Whether this node's disk has the entry, or has a log that begins right after it. */
+bool raft_log_has(const raft_t *self, uint64_t index, uint64_t term);
 /* Whether the leader of `term` has found where this node's log matches its own. */
 bool raft_log_compared(const raft_t *self, uint64_t term);
 uint64_t raft_term(const raft_t *self);

@@ -16,7 +16,7 @@ int raft_transfer(raft_t *self, uint64_t id) {
         return DRAX_ENOTLEADER;
     if (id == self->options.id || (!id && transfer_announced(self)))
         return 0;
-    const progress_t *heir = id ? peer_get(self, id) : leadership_target(self, 0, false);
+    const progress_t *heir = id ? peer_get(self, id) : leadership_target(self, 0);
     if (!heir || !raft_voter(self, heir->id))
         return DRAX_ENOTFOUND;
     if (self->leading.transfer_to == heir->id)
@@ -27,17 +27,8 @@ int raft_transfer(raft_t *self, uint64_t id) {
     return 0;
 }
 
-int raft_transfer_rotate(raft_t *self) {
-    if (self->role != RAFT_LEADER)
-        return DRAX_ENOTLEADER;
-    if (transfer_announced(self))
-        return 0;
-    const progress_t *target = leadership_target(self, self->term_start, true);
-    return target ? raft_transfer(self, target->id) : DRAX_ENOTFOUND;
-}
-
 void raft_abdicate(raft_t *self) {
-    const progress_t *heir = self->role == RAFT_LEADER ? leadership_target(self, 0, false) : NULL;
+    const progress_t *heir = self->role == RAFT_LEADER ? leadership_target(self, 0) : NULL;
     if (!heir)
         return;
     message_t message = message_make(self, MESSAGE_TIMEOUT_NOW, heir->id);

@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
@@ -16,6 +17,7 @@ from wire import NoAnswer, RpcError
 
 KEYS = 2000
 SMALL_KEY = "key/1000"
+COUNTER_KEY, COUNTER = "key/1000.count", 7654321000  # in the same block
 SMALL = b"the small value that is damaged"
 LARGE = random.Random(1).randbytes(100_000)
 
@@ -62,6 +64,7 @@ class DamageTestCase(SalvageTestCase):
                 puts = [["put", [f"key/{at:04}", "v" * 50]] for at in range(first, first + 500)]
                 client.call("txn", [], puts, [])
             client.call("put", SMALL_KEY, SMALL)
+            client.call("put", COUNTER_KEY, str(COUNTER))
             client.call("put", "large", LARGE)
         source.stop()
         return self.restored(self.saved(source.home)[0])
@@ -145,7 +148,70 @@ class WithPeers(DamageTestCase):
         self.assertEqual([files(node, SEGMENTS) for node in self.members], before)
 
 
+class OnlyVoter(DamageTestCase):
+    def test_a_paused_fleet_is_repaired_by_the_nodes_that_it_has_removed(self) -> None:
+        first = self.first_node()
+        first.stop()
+        last, other = (self.node(name, start=False) for name in ("last", "other"))
+        fleet = [first, last, other]
+        for node in fleet:
+            node.peers = [each.addr for each in fleet]
+            node.flags += ["--voters", "3", "--stop-wait", "4s", "--existing", "on"]
+            node.start(wait=False)
+
+        def voters() -> int:
+            return sum(member["role"] == "voter" for member in last.status()["members"])
+
+        wait_until(lambda: voters() == 3, START_TIMEOUT_S, "three voters")
+        put_until_done(last, "last", "acknowledged", START_TIMEOUT_S)
+        for node in (first, other):
+            node.kill(number=signal.SIGTERM)
+        wait_until(lambda: voters() == 1, START_TIMEOUT_S, "one voter")
+        for node in (first, other):
+            node.ended_wait(START_TIMEOUT_S)
+        last.crash()
+        for state in files(last, "state/0*"):
+            shutil.rmtree(state)
+        for node in fleet:
+            node.start(wait=False)
+        for node in fleet:
+            found = wait_until(functools.partial(value, node, "last"), START_TIMEOUT_S, "a read")
+            self.assertEqual((found, value(node, SMALL_KEY)), (b"acknowledged", SMALL))
+
+
 class Alone(DamageTestCase):
+    def test_recent_writes_that_depend_on_damaged_data_are_right_or_reported(self) -> None:
+        node = self.first_node().restart().restart()  # a start makes a table of LevelDB's log
+        node.call("put", "before", "v")
+        node.call("add", COUNTER_KEY, "1")
+        node.call("txn", [[SMALL_KEY, "value", "=", SMALL]], [["put", ["branch", "then"]]],
+                  [["put", ["branch", "else"]]])
+        lease = node.call("lease_grant", 600_000)["lease"]
+        node.call("put", "leased", "v", lease=lease)
+        token = node.call("lock", "lock", ttl_ms=600_000, value="holder")["token"]
+        node.call("put", "fenced", "v", fence=["lock", token])
+        revision = node.call("put", "after", "v")["revision"]
+        node.crash()
+        flip(node, "state/*/*.ldb", SMALL)
+        written = {COUNTER_KEY: str(COUNTER + 1).encode(), "branch": b"then", "lock": b"holder",
+                   **dict.fromkeys(["before", "leased", "fenced", "after"], b"v")}
+
+        saved = self.restored(self.saved(node.home, "left out", whole=False)[0])
+        for key in self.keys(saved) & set(written):
+            self.assertEqual(value(saved, key), written[key], key)
+
+        put_until_done(node.start(), SMALL_KEY, "new", START_TIMEOUT_S)
+        for _ in range(2):
+            found = {key: value(node, key) for key in written}
+            for key, right in written.items():
+                self.assertIn(found[key], (right, None), key)
+            self.assertEqual([found["before"], found["after"]], [b"v", b"v"])
+            self.assertIsNone(found[COUNTER_KEY])  # so the damage was met
+            self.assertGreater(node.call("put", "new", "v")["revision"], revision)
+            self.assertGreater(node.call("lease_grant", 600_000)["lease"], max(lease, token))
+            self.fails("TIMEOUT", node.call, "lock", "lock", ttl_ms=600_000)
+            node.restart()
+
     def test_damage_in_a_value_that_only_the_history_has_spares_the_present(self) -> None:
         node = self.first_node()
         node.flags += ["--history-previous", "on"]

@@ -324,6 +324,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .kv_hint = self->machine->disk,
                                  .workers = WORKER_DEFERRED,
                                  .join = joining_has_peers(self->machine),
+                                 .voters = self->machine->voters,
                                  .seed = self->boot,
                                  .machine = machine_place(self->machine),
                                  .segment_bytes = shape->segment_bytes,

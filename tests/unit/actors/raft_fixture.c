@@ -25,6 +25,34 @@ int raft_fixture_teardown(void **state) {
     return 0;
 }
 
+void peer_comes(fixture_t *f, uint64_t from, message_t *message) {
+    message->cluster = CLUSTER;
+    message->from = from;
+    message->to = NODE;
+    message->term = message->term ? message->term : 1;
+    comes(f, ACTOR_NONE, message);
+}
+
+void written_comes(fixture_t *f, uint64_t seq, bool no_space) {
+    message_t message = {.kind = MESSAGE_WRITTEN,
+                         .written = {.seq = seq, .first_index = 1, .no_space = no_space}};
+    comes(f, ACTOR_STORAGE, &message);
+}
+
+unsigned writes_carried_out(fixture_t *f) {
+    unsigned count = 0;
+    for (;;) {
+        turn(f);
+        message_t *write = fake_post_find(&f->post, MESSAGE_WRITE);
+        while (write && write->write.seq == 0)
+            write = fake_post_find(&f->post, MESSAGE_WRITE);
+        if (!write)
+            return count;
+        count++;
+        written_comes(f, write->write.seq, false);
+    }
+}
+
 void storage_is_there(fixture_t *f) {
     raft_actor_ops.neighbour(f->raft, ACTOR_STORAGE, f->now_ms);
 }
@@ -50,7 +78,7 @@ void opened_log_comes(fixture_t *f, message_opened_t like, const config_t *confi
     opened->formatted = true;
     opened->cluster = CLUSTER;
     opened->node = NODE;
-    opened->term = 1;
+    opened->term = like.term ? like.term : 1;
     opened->first_index = 1;
     opened->run_count = 2;
     opened->runs = calloc(2, sizeof *opened->runs);

@@ -30,6 +30,12 @@ static inline void turn(fixture_t *f) {
     assert_int_equal(raft_actor_ops.turn(f->raft, f->now_ms), 0);
 }
 
+/* In term 1, unless the message has another. */
+void peer_comes(fixture_t *f, uint64_t from, message_t *message);
+void written_comes(fixture_t *f, uint64_t seq, bool no_space);
+/* Writes until nothing is left to write; returns how many. */
+unsigned writes_carried_out(fixture_t *f);
+
 void storage_is_there(fixture_t *f);
 /* OPENED of a node that was told of `hint` when it joined. */
 void opened_hint_comes(fixture_t *f, const message_opened_t *like, const config_t *hint);

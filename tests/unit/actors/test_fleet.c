@@ -487,6 +487,18 @@ static int proposal(fixture_t *f) {
     return rc;
 }
 
+/* Digests exist only at the multiples of DIGEST_STEP. */
+static void the_states_are_compared_while_a_voter_waits(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v");
+    peers[6].flags = WAITS | SOUND;
+    time_pass(f, 2000);
+    assert_true(raft_commit(f->raft->core) < DIGEST_STEP); /* it was released */
+    peers[7].flags = WAITS | SOUND;
+    time_pass(f, 2000);
+    assert_true(raft_commit(f->raft->core) > DIGEST_STEP);
+}
+
 static void a_last_call_pauses_the_fleet_until_a_node_joins(void **state) {
     fixture_t *f = *state;
     leads(f, "5v6v7v");
@@ -592,6 +604,7 @@ int main(void) {
         T(a_learner_without_a_log_goes_at_once),
         T(a_voter_stays_through_a_slow_election),
         T(a_new_gateway_calls_the_stop_off),
+        T(the_states_are_compared_while_a_voter_waits),
         T(a_last_call_pauses_the_fleet_until_a_node_joins),
         T(a_write_in_flight_is_committed_before_the_fleet_pauses),
         T(a_voter_outlasts_its_stop_wait_while_the_fleet_shrinks),

@@ -27,24 +27,9 @@ static int setup_join(void **state) {
 
 /* ---- what comes in ---- */
 
-static void peer_comes(fixture_t *f, uint64_t from, message_t *message) {
-    message->cluster = CLUSTER;
-    message->from = from;
-    message->to = NODE;
-    message->from_boot = 900 + from;
-    message->term = message->term ? message->term : 1;
-    comes(f, ACTOR_NONE, message);
-}
-
 static void opened_empty_comes(fixture_t *f) {
     opened_comes(f, &(message_opened_t){
                         .formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1});
-}
-
-static void written_comes(fixture_t *f, uint64_t seq, bool no_space) {
-    message_t message = {.kind = MESSAGE_WRITTEN,
-                         .written = {.seq = seq, .first_index = 1, .no_space = no_space}};
-    comes(f, ACTOR_STORAGE, &message);
 }
 
 static void propose_comes(fixture_t *f, actor_t from, uint64_t boot, uint64_t seq) {
@@ -60,21 +45,6 @@ static void admin_comes(fixture_t *f, admin_op_t op, uint64_t id, const char *ad
     strcpy(message.admin.addr, addr);
     strcpy(message.admin.raft_addr, raft_addr);
     comes(f, ACTOR_GATEWAY, &message);
-}
-
-/* Writes until nothing is left to write; returns how many. */
-static unsigned writes_carried_out(fixture_t *f) {
-    unsigned count = 0;
-    for (;;) {
-        turn(f);
-        message_t *write = fake_post_find(&f->post, MESSAGE_WRITE);
-        while (write && write->write.seq == 0)
-            write = fake_post_find(&f->post, MESSAGE_WRITE);
-        if (!write)
-            return count;
-        count++;
-        written_comes(f, write->write.seq, false);
-    }
 }
 
 /* A single node that leads. */
@@ -1356,8 +1326,8 @@ static void a_restored_node_does_not_serve_beside_another(void **state) {
         raft_actor_met_other_cluster(f->raft, "restored:1", 6000, true, f->now_ms);
         assert_false(raft_actor_ops.ready(f->raft));
         assert_non_null(strstr(status_now(f).problem, "restored:1"));
-        assert_true(status_now(f).restored_alone);                    /* so the peer stops too */
-        assert_int_equal(raft_actor_cluster(f->raft), CLUSTER);       /* so it keeps asking */
+        assert_true(status_now(f).restored_alone);              /* so the peer stops too */
+        assert_int_equal(raft_actor_cluster(f->raft), CLUSTER); /* so it keeps asking */
         f->now_ms += RAFT_FOREIGN_MS - 1;
         turn(f);
         assert_null(fake_post_find(&f->post, MESSAGE_OPEN));
@@ -1660,13 +1630,15 @@ static void a_pull_ends_if_only_a_former_leader_could_answer(void **state) {
     assert_true(raft_sound(f->raft));
 }
 
-static void a_follower_only_finishes_its_transfers(void **state) {
+static void a_damaged_follower_only_finishes_its_transfers(void **state) {
     fixture_t *f = *state;
     message_t made = {.kind = MESSAGE_SNAPSHOT_CHUNK, .snapshot = {.peer = OTHER, .session = 6}};
     follows(f, "own:1");
+    raft_damage_set(f->raft, DAMAGE_DATA_LOST);
     fake_post_skip(&f->post);
     peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH});
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0);
+    assert_int_equal(fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.code, DRAX_EAGAIN);
     comes(f, ACTOR_STORAGE, &made); /* as it had asked for while it led */
     fake_post_skip(&f->post);
     peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH, .snapshot = {.session = 6}});
@@ -1681,6 +1653,7 @@ static void a_follower_says_that_it_has_forgotten_a_transfer(void **state) {
         .kind = MESSAGE_SNAPSHOT_CHUNK,
         .snapshot = {.peer = OTHER, .session = 6, .chunk = 1, .code = DRAX_ENOTFOUND}};
     follows(f, "own:1");
+    raft_damage_set(f->raft, DAMAGE_UNREADABLE); /* so it would begin no new one */
     fake_post_skip(&f->post);
     peer_comes(f, OTHER, &wanted);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 1);
@@ -2030,9 +2003,8 @@ static uint64_t appended_in_rounds(fixture_t *f, message_digest_t second, third_
         message_t result = {.kind = MESSAGE_HEARTBEAT_RESULT,
                             .term = 2,
                             .heartbeat_result = {.disk_full = core->no_space}};
-        message_t has_all = {.kind = MESSAGE_APPEND_RESULT,
-                             .term = 2,
-                             .append_result = {.index = core->log.last}};
+        message_t has_all = {
+            .kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = core->log.last}};
         f->now_ms += 100;
         result.heartbeat_result.digest = second;
         peer_comes(f, OTHER, (message_t[]){result});
@@ -2311,7 +2283,7 @@ int main(void) {
         J(a_pull_ends_if_only_a_former_leader_could_answer),
         J(a_short_pull_turns_to_the_new_leader_if_its_sender_is_gone),
         J(a_short_pull_waits_only_briefly_for_a_sender_that_stands_still),
-        J(a_follower_only_finishes_its_transfers),
+        J(a_damaged_follower_only_finishes_its_transfers),
         J(a_follower_says_that_it_has_forgotten_a_transfer),
         J(several_chunks_are_under_way),
         J(a_snapshot_of_an_unknown_leader_is_taken),
