@@ -32,10 +32,7 @@ bool raft_fork_receive(raft_actor_t *self, const message_t *message, uint64_t no
         return false;
     if (raft_caller_leads(&self->fork_caller, message, now_ms) &&
         fork_proved(self, message, now_ms)) {
-        message_t out = {
-            .kind = MESSAGE_CLOCK,
-            .clock = {.time_ms = raft_time_ms(self->core), .doubt = RAFT_DOUBT_FORKED}};
-        raft_actor_local(self, ACTOR_STORAGE, &out);
+        raft_doubt_store(self, RAFT_DOUBT_FORKED);
         raft_forked(self);
         return true;
     }

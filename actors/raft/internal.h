@@ -14,6 +14,7 @@
  *   seats.c          which of those steps is next
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
+ *   superseded.c     a copy of this node's data directory has taken its place
  *   member_log.c     logs changes of the membership, and members that are unreachable
  *   changes.c        records the recent changes of members and leaders
  *   digests.c        checks that all nodes have the same state
@@ -283,6 +284,8 @@ struct raft_actor {
     uint64_t storage_ms; /* when storage last connected, for example after a restart */
     uint64_t waits_ms;   /* since when it has had a possible loss and no leader, or 0 */
     uint64_t floor_ms;   /* since when it has waited for the cluster version to reach the floor */
+    uint64_t foreign_ms; /* when foreign marks have gone on for too long; 0: there are none */
+    uint64_t accepted_term; /* in which the operator has accepted a loss; 0: not at this start */
     peer_row_t peers[RAFT_PEER_ROWS];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;           /* of another cluster */
@@ -428,6 +431,8 @@ void raft_storage_ask(raft_actor_t *self);
 /* Asks storage to discard this node's unused cluster, so that the node joins the cluster of
  * `callers`. Storage refuses if a client has written, and the node then continues as before. */
 void raft_home_vacate(raft_actor_t *self, const config_t *callers);
+/* Has storage record `doubt`. It takes effect with the next core. */
+void raft_doubt_store(raft_actor_t *self, raft_doubt_t doubt);
 /* The node stops for good, because its history is not the cluster's. */
 void raft_forked(raft_actor_t *self);
 /* Drops the core, if there is one, and stops taking part. The caller then sets `problem`. */
@@ -504,6 +509,17 @@ uint64_t raft_misdirected(const void *hint, const message_t *message); /* as in 
 /* Adds the addresses of the refused nodes. */
 void raft_refused_addresses(const raft_actor_t *self, config_t *addresses);
 void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
+
+/* superseded.c; there is a core. */
+typedef enum {
+    RAFT_MARK_PASSES,
+    RAFT_MARK_FOREIGN,   /* the message is meant for another node, and must be dropped */
+    RAFT_MARK_SUPERSEDED /* likewise, and this node must count as a copy from now on */
+} raft_mark_t;
+
+/* Call for each message of the core before it is sent, and before the core takes one. */
+void raft_mark_stamp(const raft_actor_t *self, message_t *message);
+raft_mark_t raft_mark_judge(raft_actor_t *self, message_t *message, uint64_t now_ms);
 
 /* digests.c */
 /* Takes a digest of this node's state from storage. */

@@ -253,16 +253,32 @@ static void member_move(raft_actor_t *self, const message_admin_t *admin) {
                  (unsigned long long) admin->id, admin->addr, admin->raft_addr, error_text(rc));
 }
 
-/* `token` is the boot of who asks; release 0.1.0 does not tell it. */
+/* The move is logged only when this very boot has acknowledged the latest membership. Otherwise an
+ * original could take its address back without learning of its copy (superseded.c). The node must
+ * also have caught up, because it would take itself for replaced if it moved again before it has
+ * stored this move. */
+static void peer_move(raft_actor_t *self, const message_admin_t *admin, uint64_t now_ms) {
+    member_t there = {.id = admin->id};
+    memcpy(there.raft_addr, admin->raft_addr, sizeof there.raft_addr);
+    moved_keep(self, &there, now_ms);
+    raft_members_connect(self);
+    raft_peer_facts_t peer;
+    if (raft_peer_facts(self->core, admin->id, &peer) && peer.boot == admin->token &&
+        peer.current && raft_match(self->core, admin->id) >= raft_config(self->core)->index)
+        member_move(self, admin);
+}
+
+/* `token` is the boot of who asks. */
 void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_t now_ms) {
     const member_t *member = config_member(raft_config(self->core), admin->id);
     bool own = admin->id == self->node;
     bool near = member && strcmp(member->raft_addr, admin->raft_addr) == 0;
     if (near && strcmp(member->addr, admin->addr) == 0)
         return;
-    if (own ? admin->token == raft_actor_boot(self)
-            : near || (member && raft_claim_accepted(self, admin->id, admin->token, now_ms)))
+    if (own ? admin->token == raft_actor_boot(self) : near)
         member_move(self, admin);
+    else if (!own && member && raft_claim_accepted(self, admin->id, admin->token, now_ms))
+        peer_move(self, admin, now_ms);
     else if (own || !member ||
              (admin->token && raft_clone_boot(self->core, admin->id) == admin->token))
         raft_claim_refuse(self, admin->id, admin->token, admin->raft_addr, now_ms);

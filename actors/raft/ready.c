@@ -157,6 +157,7 @@ static bool ack_sent(const raft_actor_t *self, const message_t *message) {
 
 /* A block that did not leave is the gateway's again; all else is made up for by the core. */
 static void ready_message_send(raft_actor_t *self, message_t *message) {
+    raft_mark_stamp(self, message);
     raft_digest_stamp(self, message);
     raft_metrics_sent(self, message);
     if (ack_sent(self, message))

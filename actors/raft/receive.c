@@ -130,6 +130,19 @@ static bool peer_known(const raft_actor_t *self, const message_t *message) {
             config_member(&self->hint, message->from) || config_member(&self->told, message->from));
 }
 
+/* The doubt begins with a new core. So it is durable before this node answers again, and a leader
+ * takes no earlier answer for a later one. */
+static bool mark_passes(raft_actor_t *self, message_t *message, uint64_t now_ms) {
+    const raft_mark_t mark = raft_mark_judge(self, message, now_ms);
+    if (mark == RAFT_MARK_SUPERSEDED) {
+        log_warning(self->log, "the cluster knows another node as this member, so a copy of this "
+                               "data directory may have taken its place");
+        raft_doubt_store(self, RAFT_DOUBT_COPY);
+        raft_storage_ask(self);
+    }
+    return mark == RAFT_MARK_PASSES;
+}
+
 void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     if (message->cluster != self->cluster) {
         raft_other_cluster_receive(self, message, now_ms);
@@ -140,6 +153,8 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         return;
     }
     if (self->core && raft_fork_receive(self, message, now_ms))
+        return;
+    if (self->core && message->to == self->node && !mark_passes(self, message, now_ms))
         return;
     if (!peer_known(self, message) && message->kind >= MESSAGE_SNAPSHOT_FETCH)
         return;

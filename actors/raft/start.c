@@ -54,8 +54,10 @@ static void core_drop(raft_actor_t *self) {
     /* A leader that is about to forget what it is tells a successor to go ahead. */
     raft_abdicate(self->core);
     raft_ready_t *ready = raft_ready(self->core);
-    for (size_t i = 0; i < ready->message_count; i++)
+    for (size_t i = 0; i < ready->message_count; i++) {
+        raft_mark_stamp(self, &ready->messages[i]);
         (void) self->post->peer(self->post->self, &ready->messages[i]);
+    }
     raft_destroy(&self->core);
     raft_quorum_rtt_reset(self);
     raft_admin_fail_all(self, DRAX_ETIMEDOUT);
@@ -74,6 +76,12 @@ void raft_exclusion_end(raft_actor_t *self) {
     phase_set(self, RAFT_WAITING);
     raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
     raft_storage_ask(self);
+}
+
+void raft_doubt_store(raft_actor_t *self, raft_doubt_t doubt) {
+    message_t out = {.kind = MESSAGE_CLOCK,
+                     .clock = {.time_ms = raft_time_ms(self->core), .doubt = doubt}};
+    raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
 void raft_forked(raft_actor_t *self) {
@@ -233,7 +241,7 @@ void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
 }
 
 uint32_t raft_actor_ticket(raft_actor_t *self) {
-    return (uint32_t) (1 + raft_actor_random(self) % UINT32_MAX);
+    return (uint32_t) (1 + raft_actor_random(self) % (TICKET_COPY_FIRST - 1));
 }
 
 void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on) {
@@ -303,6 +311,9 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     self->repair = (repair_t){};
     self->gateway_boot = opened->gateway_boot;
     self->no_space = opened->no_space;
+    self->foreign_ms = 0;
+    if (opened->vote == raft_vote_of_acceptance(opened->node))
+        self->accepted_term = opened->term;
     if (opened->doubt == RAFT_DOUBT_FORKED) {
         raft_forked(self);
         return;

@@ -46,6 +46,12 @@
 /* It is true only if its bits hold the number 1. */
 #define FIELD_HEADER_BOOL(name, bits) FIELD_OF(bool, name, ENCODE_BOOL, .header_bits = (bits))
 
+/* A hash of the Raft address and the ticket that the sender's log has for the receiver, below
+ * MESSAGE_MARK_END; 0: it has none (actors/raft/superseded.c). */
+#define FIELD_MEMBER_MARK FIELD_HEADER_U64(member_mark, FIELD_BITS(4, 29))
+/* The sender runs on a copy, so this answer is weak (actors/raft/core/loss.h). */
+#define FIELD_FROM_COPY FIELD_HEADER_BOOL(from_copy, FIELD_BITS(30, 30))
+
 /* ---- fields that own memory, which message_clear frees ---- */
 
 #define FIELD_PAYLOAD(name, ...) FIELD_OF(payload_t *, name, ENCODE_PAYLOAD, __VA_ARGS__)

@@ -31,7 +31,8 @@ MESSAGE_ROW(58, DIGEST, digest, FIELDS_OF_DIGEST())
 MESSAGE_ROW(3, VOTE, vote,
     FIELD_INDEX(last_index)
     FIELD_INDEX(last_term)
-    FIELD_BOOL(transfer)) /* the leader asked for this election, so leases do not forbid it */
+    FIELD_BOOL(transfer) /* the leader asked for this election, so leases do not forbid it */
+    FIELD_MEMBER_MARK)
 MESSAGE_SAME(1, PRE_VOTE, VOTE)
 
 /* A pre-vote that is granted has the candidate's term, and one that is refused has the voter's. */
@@ -47,7 +48,8 @@ MESSAGE_ROW(5, APPEND, append,
     FIELD_INDEX(prev_term)
     FIELD_INDEX(commit)
     FIELD_INDEX(time_ms) /* the leader's cluster time now */
-    FIELD_ENTRIES(entries, FIELD_BEGINS_AT(prev_index, 1)))
+    FIELD_ENTRIES(entries, FIELD_BEGINS_AT(prev_index, 1))
+    FIELD_MEMBER_MARK)
 
 /* On success, the follower's durable log matches up to `index`. In a rejection, `index` is the
  * refused prev_index, and the hint says where the leader should probe next. */
@@ -55,10 +57,10 @@ MESSAGE_ROW(6, APPEND_RESULT, append_result,
     FIELD_BOOL(rejected)
     FIELD_INDEX(index)
     FIELD_INDEX(hint_index)
-    FIELD_INDEX(hint_term))
+    FIELD_INDEX(hint_term)
+    FIELD_FROM_COPY)
 
-/* Bit 30 of the header fields is not free, here or in the result: releases before 0.5.0 ask for a
- * pause with it. */
+/* Bits 0 to 3 and 32 to 35 of the header fields are not free, because release 0.10.0 sets them. */
 MESSAGE_ROW(7, HEARTBEAT, heartbeat,
     FIELD_INDEX(commit) /* capped at what the peer is known to hold */
     FIELD_U64(round)    /* numbers the leader's rounds for ReadIndex (dissertation 6.4) */
@@ -67,7 +69,7 @@ MESSAGE_ROW(7, HEARTBEAT, heartbeat,
     /* The digest that a majority of the voters has. If there is none, `index` is 0, and `digest` is
      * the index at which they differ, or 0. */
     FIELD_DIGEST(agreed)
-    FIELD_HEADER_U64(levels, FIELD_BITS(0, 29) | FIELD_BITS(31, 39)) /* see LEVELS_SPOKEN */
+    FIELD_MEMBER_MARK
     /* How many blocks of the receiver the leader has refused, modulo MESSAGE_REFUSED_END. */
     FIELD_HEADER_U64(refused_blocks, FIELD_BITS(40, 62))
     FIELD_HEADER_BOOL(cluster_full, FIELD_BITS(63, 63))) /* no quorum has disk space */
@@ -78,9 +80,8 @@ MESSAGE_ROW(8, HEARTBEAT_RESULT, heartbeat_result,
     FIELD_INDEX(rtt_ms, .optional = 1)   /* to a majority and back */
     FIELD_DIGEST(digest, .optional = 2)  /* as asked for */
     FIELD_HEADER_U64(levels, FIELD_BITS(0, 29) | FIELD_BITS(32, 39)) /* see LEVELS_SPOKEN */
-    /* The sender has no write in progress. Release 0.2.0 never sets this, and reads it as part of
-     * the highest level, which only has to be high enough. */
-    FIELD_HEADER_BOOL(idle, FIELD_BITS(31, 31))
+    FIELD_FROM_COPY
+    FIELD_HEADER_BOOL(idle, FIELD_BITS(31, 31)) /* the sender has no write in progress */
     /* Of the sender's `node` key pair, below MESSAGE_FINGERPRINT_END; 0: it has none. */
     FIELD_HEADER_U64(key_fingerprint, FIELD_BITS(40, 62))
     FIELD_HEADER_BOOL(disk_full, FIELD_BITS(63, 63)))
@@ -100,7 +101,9 @@ MESSAGE_ROW(11, READ_INDEX, read,
     FIELD_U64(boot)    /* the gateway's */
     FIELD_U64(read_id) /* stands for this read and all before it */
     FIELD_INDEX(index) /* in a result: the reads are safe once this index is applied */
-    FIELD_CODE(code))  /* why there is no index */
+    FIELD_CODE(code)   /* why there is no index */
+    FIELD_MEMBER_MARK /* in a result */
+    FIELD_FROM_COPY)   /* in a request */
 MESSAGE_SAME(12, READ_INDEX_RESULT, READ_INDEX)
 
 /* A follower fetches a snapshot chunk by chunk, and every chunk describes the snapshot. FETCH and

@@ -57,7 +57,8 @@ static inline bool levels_hold(uint64_t levels, uint64_t level) {
     return level >= levels_lowest(levels) && level <= levels_highest(levels);
 }
 
-/* The ranges of heartbeat.refused_blocks and heartbeat_result.key_fingerprint. */
+/* The ranges of member_mark, heartbeat.refused_blocks and heartbeat_result.key_fingerprint. */
+#define MESSAGE_MARK_END (UINT64_C(1) << 26)
 #define MESSAGE_REFUSED_END (UINT64_C(1) << 23)
 #define MESSAGE_FINGERPRINT_END (UINT64_C(1) << 23)
 
@@ -77,10 +78,19 @@ typedef struct member {
     char addr[LIMIT_ADDR_BYTES];      /* clients connect here */
     char raft_addr[LIMIT_ADDR_BYTES]; /* peers' raft actors connect here */
     /* These are all zeros before cluster version 5. */
-    uint32_t ticket; /* of the join that got this id from a reservation; 0: none did */
+    /* Of the join that got this id from a reservation, or of the last copy of this member's data
+     * directory that has taken its place; 0: there is neither. */
+    uint32_t ticket;
     peer_scheme_t scheme;
     char name[LIMIT_MEMBER_NAME_BYTES]; /* etcd's --name; "" until the member has announced it */
 } member_t;
+
+/* A join's ticket is lower. If that of a release 0.10.0 is not, its node may count as a copy once. */
+#define TICKET_COPY_FIRST UINT32_C(0xff000000)
+
+static inline uint32_t ticket_of_copy(uint64_t boot) {
+    return (uint32_t) (TICKET_COPY_FIRST + boot % (UINT32_MAX - TICKET_COPY_FIRST));
+}
 
 /* Whether this is a reservation: a learner whose id no node has been given yet. Its Raft port is
  * unknown, so `raft_addr` repeats `addr`. */
@@ -219,6 +229,12 @@ static inline uint64_t raft_term_present(uint64_t term, uint64_t wall_us) {
 #define RAFT_TERM_SKIP (UINT64_C(1) << 20)
 static inline uint64_t raft_term_skip(uint64_t term, uint64_t wall_us, uint64_t random) {
     return raft_term_present(term, wall_us) + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
+}
+
+/* The vote that `draxd accept-loss` stores in that term. It is for no member, and tells the node
+ * that its operator has given up what another copy of its data directory may have acknowledged. */
+static inline uint64_t raft_vote_of_acceptance(uint64_t node) {
+    return node ^ UINT32_C(0x80000001);
 }
 
 /* Why the leader has not made a learner a voter yet. */

@@ -38,15 +38,16 @@ static int loss_check(const sync_note_t *note, const char *home, uint64_t index,
 }
 
 /* The term comes first, so that the node never votes as usual in a term that it may have used. */
-static int loss_give_up(sync_note_t *note, journal_t *journal,
+static int loss_give_up(sync_note_t *note, journal_t *journal, uint64_t node,
                         const home_acceptance_t *acceptance) {
     sync_mark_t mark;
     (void) sync_note_last(note, &mark);
     uint64_t term = MAX_OF(journal_term(journal), mark.term);
     mark.term = raft_term_skip(term, acceptance->wall_us, acceptance->random);
-    mark.vote = mark.lost_index = mark.lost_term = 0;
+    mark.vote = raft_vote_of_acceptance(node);
+    mark.lost_index = mark.lost_term = 0;
     mark.machine = acceptance->machine;
-    int rc = journal_append(journal, true, mark.term, 0, NULL, 0);
+    int rc = journal_append(journal, true, mark.term, mark.vote, NULL, 0);
     if (rc == 0)
         rc = journal_sync(journal);
     if (rc)
@@ -76,7 +77,7 @@ int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *
     if (rc == 0)
         rc = loss_check(note, home, acceptance->index, detail, detail_size);
     if (rc == 0)
-        rc = loss_give_up(note, journal, acceptance);
+        rc = loss_give_up(note, journal, identity.node, acceptance);
     if (rc && !detail[0])
         (void) snprintf(detail, detail_size, "%s: %s", home, error_text(rc));
     sync_note_close(&note);

@@ -86,7 +86,6 @@ static void a_full_leader_takes_proposals_while_it_has_its_reserve(void **state)
 
 static void heartbeat_comes(raft_t *core, bool no_space) {
     message_t heartbeat = core_message(MESSAGE_HEARTBEAT, 2, 1);
-    heartbeat.heartbeat.levels = LEVELS_SPOKEN;
     heartbeat.heartbeat.cluster_full = no_space;
     core_step(core, heartbeat);
 }

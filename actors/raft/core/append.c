@@ -50,7 +50,8 @@ int handle_append(raft_t *self, message_t *message) {
     self->replica.ack_due = true;
     if (carries) {
         follower_commit_learn(self, append->commit);
-    } else if (append->commit > self->replica.lent) {
+    } else if (append->commit > self->replica.lent && !raft_is_copy(self)) {
+        /* A copy waits for a heartbeat, because the leader may have counted on its original. */
         self->replica.lent = append->commit < last ? append->commit : last;
         follower_lent_settle(self);
     }
@@ -114,6 +115,7 @@ void follower_flush(raft_t *self) {
         return;
     message_t answer = message_make(self, MESSAGE_APPEND_RESULT, ack.to);
     answer.append_result.index = ack.index;
+    answer.append_result.from_copy = raft_is_copy(self);
     message_send(self, &answer);
     self->replica.acked = ack.index;
     self->replica.ack_due = ack.index < self->replica.verified;
@@ -140,6 +142,7 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
     answer.heartbeat_result.key_fingerprint = self->key_mark;
     answer.heartbeat_result.disk_full = self->no_space;
     answer.heartbeat_result.idle = self->write_count == 0;
+    answer.heartbeat_result.from_copy = raft_is_copy(self);
     answer.heartbeat_result.round = round;
     answer.heartbeat_result.watched = self->watched;
     message_hold(self, &answer);

@@ -1,52 +1,15 @@
 /* commit.c: what is committed, and how much is not (dissertation 3.6.2).
  *
- * Owns: counting among the voters, and the bytes proposed in this term that wait for it. Must not
- * know: how entries travel.
+ * Owns: the commit index, and the bytes proposed in this term that wait for it. Must not know: how
+ * entries travel.
  *
  * Invariant: a leader moves the commit index only to an entry of its own term that a majority of
- * the voters in force holds durably, itself counted only if it is one of them.
+ * the voters in force holds durably, as quorum.c counts them.
  */
 #include <assert.h>
 #include <stdlib.h>
 
 #include "actors/raft/core/internal.h"
-
-/* By insertion: they are a handful, and are sorted for each acknowledgement. */
-static void sort_descending(uint64_t *values, size_t count) {
-    for (size_t i = 1; i < count; i++) {
-        uint64_t value = values[i];
-        size_t at = i;
-        for (; at > 0 && values[at - 1] < value; at--)
-            values[at] = values[at - 1];
-        values[at] = value;
-    }
-}
-
-uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const progress_t *),
-                      uint64_t sure) {
-    const config_t *config = log_config(&self->log);
-    uint64_t values[LIMIT_MEMBERS];
-    size_t count = 0;
-    for (size_t i = 0; i < config->count; i++) {
-        const member_t *member = &config->members[i];
-        if (member->role != MEMBER_VOTER)
-            continue;
-        if (member->id == self->options.id) {
-            values[count++] = own;
-            continue;
-        }
-        const progress_t *peer = peer_get(self, member->id);
-        assert(peer);
-        values[count++] = member->id == sure ? UINT64_MAX : value(peer);
-    }
-    assert(count > 0);
-    sort_descending(values, count);
-    return values[count / 2];
-}
-
-uint64_t round_of(const progress_t *peer) {
-    return peer->round;
-}
 
 static uint64_t match_of(const progress_t *peer) {
     return peer->match;

@@ -162,9 +162,13 @@ static bool sample_lose(raft_t *self) {
 
 /* ---- the decision ---- */
 
+static uint64_t heard_of(const progress_t *peer) {
+    return peer->heard_ms;
+}
+
 static bool has_quorum(const raft_t *self) {
-    size_t active = peers_active(self) + raft_voter(self, self->options.id);
-    return active > config_voters(log_config(&self->log)) / 2;
+    const uint64_t heard_ms = quorum_value(self, self->now_ms, heard_of, 0);
+    return self->now_ms - heard_ms < self->options.election_timeout_ms;
 }
 
 /* Proposals that learners forwarded before such a pause may be older than what is remembered of

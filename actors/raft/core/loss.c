@@ -8,7 +8,8 @@
  *               as far. This ends when its own log does.
  *   possible    Entries and votes may be lost, and nobody knows which (`doubt`). All its votes are
  *   loss        weak. This ends when the node has everything that a leader has committed. It asks
- *               the leader for that index by a read, because other messages may be old.
+ *               the leader for that index by a read, because other messages may be old. A copy
+ *               also waits until its ticket is committed.
  *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
@@ -158,12 +159,15 @@ bool loss_unanimous(const raft_t *self) {
 
 /* ---- giving up ---- */
 
+/* A candidate with a longer log counts too, because the voters that this node knows may have been
+ * removed since, and then start no election. */
 static bool quorum_seen(const raft_t *self) {
     const config_t *config = log_config(&self->log);
     size_t count = 1;
     for (size_t i = 0; i < self->loss.peer_count; i++) {
         const vote_state_t *peer = &self->loss.peers[i];
-        count += peer_recent(self, peer) && (!config || raft_voter(self, peer->id));
+        count += peer_recent(self, peer) &&
+                 (!config || raft_voter(self, peer->id) || !reaches(own_end(self), peer->end));
     }
     return count > (config ? config_voters(config) / 2 : 1);
 }
@@ -213,8 +217,10 @@ uint64_t loss_read_origin(const raft_t *self) {
 bool loss_index_hear(raft_t *self, const message_read_t *read) {
     if (read->boot != loss_read_origin(self))
         return false;
-    if (self->loss.doubt && read->read_id > self->loss.settled)
+    if (self->loss.doubt && read->read_id > self->loss.settled) {
         self->loss.index = read->index;
+        self->loss.no_tickets = !read->member_mark;
+    }
     return true;
 }
 
@@ -225,17 +231,33 @@ static bool caught_up(const raft_t *self) {
            self->commit <= self->log.durable;
 }
 
+/* The later memberships count too, because they may have the ticket of another node with this
+ * id. */
+static bool ticket_is_committed(const raft_t *self) {
+    bool committed = self->log.config_count > 0;
+    for (size_t i = 0; i < self->log.config_count; i++) {
+        const member_t *own = config_member(&self->log.configs[i], self->options.id);
+        committed = committed && own &&
+                    (self->loss.no_tickets || own->ticket == ticket_of_copy(self->options.boot));
+    }
+    return committed;
+}
+
 bool loss_turn(raft_t *self) {
     loss_t *loss = &self->loss;
     if (loss->lost.index && reaches(own_end(self), loss->lost))
         loss->lost = (log_end_t){0};
-    if (loss->doubt && caught_up(self))
+    if (loss->doubt && caught_up(self) && (!raft_is_copy(self) || ticket_is_committed(self)))
         *loss = (loss_t){.lost = loss->lost, .question = loss->question, .settled = loss->question};
     return loss->doubt && wait_turn(self);
 }
 
 raft_doubt_t raft_doubt(const raft_t *self) {
     return self->loss.doubt;
+}
+
+bool raft_is_copy(const raft_t *self) {
+    return self->loss.doubt == RAFT_DOUBT_COPY;
 }
 
 raft_loss_t raft_loss(const raft_t *self) {

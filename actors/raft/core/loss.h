@@ -3,7 +3,16 @@
  * Such a node must not help to elect a leader that lacks those entries. So its vote is weak: it
  * counts only if the election is unanimous among all members, learners included. The winner of a
  * unanimous election has every entry that still exists anywhere, and every earlier leader has
- * stepped down. tests/model/recovery.pml is a model of these rules.
+ * stepped down.
+ *
+ * A copy of a data directory may run beside its original, even under the same host name, so that
+ * two quorums have only that member in common. So its acknowledgements are weak too: they count for
+ * a commit, a read or a leader's quorum only together with all other voters. The leader logs a new
+ * ticket for the copy, and the doubt lasts until that is committed by this rule. Every quorum with
+ * the original then has another voter with that ticket, which shows the original that it has been
+ * replaced (actors/raft/superseded.c).
+ *
+ * tests/model/recovery.pml and copies.pml are models of these rules.
  */
 #ifndef DRAX_RAFT_LOSS_H
 #define DRAX_RAFT_LOSS_H
@@ -34,6 +43,7 @@ typedef struct vote_state {
 typedef struct loss {
     log_end_t lost; /* where the log once ended; index 0: nothing is known to be lost */
     raft_doubt_t doubt;
+    bool no_tickets;     /* the leader that gave `index` runs release 0.10.0, and logs none */
     uint64_t follows_ms; /* messages of leaders are dropped until then (loss_open) */
     uint64_t quorum_ms;  /* when a quorum was first up without a leader, or 0 */
     bool given_up;       /* the wait is over */

@@ -326,7 +326,7 @@ int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
  * A silent member is not awaited, because a cluster must start with a mere quorum. A member that
  * responds must speak the level, because its release could not read the entry. A new leader takes
  * every member for responding, so each has an election timeout to tell what it speaks. */
-void membership_floor_raise(raft_t *self) {
+void membership_version_raise(raft_t *self) {
     uint64_t level = MIN_OF(levels_highest(self->options.levels), CLUSTER_VERSION_6), index;
     if (raft_config(self)->level >= level || raft_change_pending(self))
         return;
@@ -341,6 +341,28 @@ void membership_floor_raise(raft_t *self) {
         return; /* with the next ready */
     config->level = level;
     (void) change_append(self, config, &index); /* likewise */
+}
+
+/* Returns the boot of the node that answers as the member `id`, if that is a copy. Otherwise 0. */
+static uint64_t copy_boot(const raft_t *self, uint64_t id) {
+    if (id == self->options.id)
+        return raft_is_copy(self) ? self->options.boot : 0;
+    const progress_t *peer = peer_get(self, id);
+    return peer->copy ? peer->boot : 0;
+}
+
+void membership_copies_admit(raft_t *self) {
+    const config_t *config = log_config(&self->log);
+    for (const member_t *at = config->members; at < config->members + config->count; at++) {
+        const uint64_t boot = copy_boot(self, at->id);
+        if (!boot || at->ticket == ticket_of_copy(boot))
+            continue;
+        member_t admitted = *at;
+        admitted.ticket = ticket_of_copy(boot);
+        uint64_t index;
+        (void) member_change(self, &admitted, &index); /* otherwise with a later ready */
+        return;
+    }
 }
 
 void raft_key_mark_set(raft_t *self, uint64_t mark) {
@@ -453,7 +475,8 @@ bool raft_peer_facts(const raft_t *self, uint64_t id, raft_peer_facts_t *out) {
     *out = (raft_peer_facts_t){.boot = peer->boot,
                                .quiet_ms = self->now_ms - peer->heard_ms,
                                .keeps_up = peer->caught_rounds >= RAFT_PROMOTE_ROUNDS,
-                               .no_space = peer->no_space};
+                               .no_space = peer->no_space,
+                               .current = peer->match >= self->leading.beat_commit};
     return true;
 }
 

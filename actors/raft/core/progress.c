@@ -51,6 +51,9 @@ void progress_reborn(progress_t *self, uint64_t boot) {
     self->no_space = false;
     self->refused = 0;
     self->match = 0;
+    if (self->copy) /* its answer must not become that of its original */
+        self->round = 0;
+    self->copy = false;
     self->commit_sent = 0;
     self->caught_rounds = 0;
     self->rtt = (rtt_t){0};
@@ -90,6 +93,13 @@ void progress_acknowledged(progress_t *self, uint64_t index, uint64_t now_ms) {
         self->inflight_head = (self->inflight_head + 1) % LIMIT_INFLIGHT_APPENDS;
         self->inflight_count--;
     }
+}
+
+const progress_t *peer_get(const raft_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        if (self->leading.peers[i].id == id)
+            return &self->leading.peers[i];
+    return NULL;
 }
 
 bool peer_active(const raft_t *self, const progress_t *peer) {

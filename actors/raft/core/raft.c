@@ -26,7 +26,8 @@ raft_ready_t *raft_ready(raft_t *self) {
     if (loss_asks(self))
         (void) raft_read(self, loss_read_origin(self), self->loss.question);
     if (self->role == RAFT_LEADER) {
-        membership_floor_raise(self);
+        membership_version_raise(self);
+        membership_copies_admit(self);
         reads_flush(self);
         leader_flush(self);
         transfer_flush(self);
@@ -36,7 +37,7 @@ raft_ready_t *raft_ready(raft_t *self) {
 
     raft_ready_t *ready = &self->ready;
     ready_write(self, ready);
-    if (ready->write)
+    if (ready->write && !raft_is_copy(self)) /* storage sends only full acknowledgements */
         ready->ack = follower_ack(self, self->log.offered);
     ready_reads(self, ready);
     messages_t messages = self->ready_messages;

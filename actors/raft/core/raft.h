@@ -238,6 +238,7 @@ typedef struct raft_peer_facts {
     uint64_t quiet_ms; /* since it last answered, or since this leader first called it */
     bool keeps_up;     /* of a learner, as of its last answer */
     bool no_space;
+    bool current; /* it has all that was committed a heartbeat ago */
 } raft_peer_facts_t;
 
 /* Returns false unless this node leads `id`. */
@@ -325,6 +326,7 @@ bool raft_refusal_next(raft_t *self, raft_refusal_t *out);
 raft_role_t raft_role(const raft_t *self);
 raft_loss_t raft_loss(const raft_t *self);
 raft_doubt_t raft_doubt(const raft_t *self); /* what the next core is to be told */
+bool raft_is_copy(const raft_t *self);       /* so its acknowledgements are weak (loss.h) */
 bool raft_only_voter(const raft_t *self);    /* by the latest membership */
 /* Whether this node ignores `leader` in `term`, because that leader's history cannot be its own. */
 bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term);

@@ -104,13 +104,6 @@ int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t 
 
 /* ---- peers ---- */
 
-const progress_t *peer_get(const raft_t *self, uint64_t id) {
-    for (size_t i = 0; i < self->leading.peer_count; i++)
-        if (self->leading.peers[i].id == id)
-            return &self->leading.peers[i];
-    return NULL;
-}
-
 progress_t *peer_find(raft_t *self, uint64_t id) {
     const progress_t *peer = peer_get(self, id);
     return peer ? &self->leading.peers[peer - self->leading.peers] : NULL;
@@ -131,7 +124,17 @@ bool peer_lacks_commit(const raft_t *self, const progress_t *peer) {
     return commit_to_send(self, peer) > peer->commit_sent && peer->next - 1 > peer->commit_sent;
 }
 
+/* A new leader also calls a member whose removal is not committed, as a copy may need its answer. */
 void peers_sync(raft_t *self) {
+    const config_t *electorate = log_electorate(&self->log);
+    for (size_t i = 0; i < electorate->count; i++) {
+        uint64_t id = electorate->members[i].id;
+        if (id == self->options.id || peer_find(self, id))
+            continue;
+        assert(self->leading.peer_count < RAFT_PROGRESS_MAX);
+        progress_init(&self->leading.peers[self->leading.peer_count++], id, self->log.last + 1,
+                      self->now_ms);
+    }
     const config_t *config = log_config(&self->log);
     for (size_t i = 0; i < self->leading.peer_count; i++) {
         progress_t *peer = &self->leading.peers[i];
@@ -139,14 +142,6 @@ void peers_sync(raft_t *self) {
             peer->leaving = 0;
         else if (peer->leaving == 0)
             peer->leaving = config->index;
-    }
-    for (size_t i = 0; i < config->count; i++) {
-        uint64_t id = config->members[i].id;
-        if (id == self->options.id || peer_find(self, id))
-            continue;
-        assert(self->leading.peer_count < RAFT_PROGRESS_MAX);
-        progress_init(&self->leading.peers[self->leading.peer_count++], id, self->log.last + 1,
-                      self->now_ms);
     }
 }
 
@@ -316,7 +311,6 @@ void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) 
 
 void heartbeat_send(raft_t *self, progress_t *peer) {
     message_t message = message_make(self, MESSAGE_HEARTBEAT, peer->id);
-    message.heartbeat.levels = self->options.levels;
     message.heartbeat.cluster_full = space_lacks(self);
     message.heartbeat.refused_blocks = peer->refused;
     uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
@@ -348,6 +342,7 @@ void leader_tick(raft_t *self) {
         return;
     self->leading.heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
     self->leading.transfer_sent = false; /* it may have been lost */
+    leader_commit_advance(self);         /* a copy's earlier answers may count by now */
     for (size_t i = 0; i < self->leading.peer_count; i++)
         if (self->leading.peers[i].state == PROGRESS_SNAPSHOT)
             self->leading.peers[i].offered_ms = 0;
@@ -372,6 +367,7 @@ static void arrival_ask(raft_t *self, progress_t *peer) {
 
 void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *message) {
     uint64_t round = message->heartbeat_result.round;
+    peer->copy = message->heartbeat_result.from_copy;
     if (round > peer->round && round <= self->leading.round) {
         thrifty_round_answered(self, peer, round);
         peer->round = round;
@@ -420,6 +416,7 @@ void handle_append_result(raft_t *self, progress_t *peer, const message_t *messa
         return;
     }
     bool found = result->index + 1 >= peer->next;
+    peer->copy = result->from_copy;
     progress_acknowledged(peer, result->index, self->now_ms);
     thrifty_acknowledged(self, peer);
     leadership_measure(self);

@@ -1,5 +1,6 @@
 """Nodes that restart elsewhere: all at new addresses at once, and one beside another cluster."""
 
+import shutil
 import subprocess
 import unittest
 
@@ -10,12 +11,16 @@ FOUND_S = 30
 
 
 class Rediscovery(DraxTestCase):
-    def moved(self, nodes: list[Node], addresses: list[tuple[str, str]]) -> None:
+    def moved(self, nodes: list[Node], addresses: list[tuple[str, str]],
+              copied: bool = False) -> None:
         """Restarts all nodes at new addresses, and tells them only those addresses."""
         put_until_done(nodes[0], "before", "1", 15)
         cluster = nodes[0].status()["cluster"]
         for node in nodes:
             node.stop()
+        for node in nodes if copied else []:
+            node.home = shutil.copytree(node.home, f"{node.home}-copy",
+                                        ignore=shutil.ignore_patterns("*.ipc"))
         for node, pair in zip(nodes, addresses, strict=True):
             node.addr, node.raft_addr = pair
         for node in nodes:
@@ -45,6 +50,20 @@ class Rediscovery(DraxTestCase):
         nodes = self.cluster(3).nodes
         addresses = [(node.addr, node.raft_addr) for node in nodes]
         self.moved(nodes, addresses[1:] + addresses[:1])
+
+    def test_copies_at_other_addresses_become_full_members(self) -> None:
+        """Two of them have each other's addresses."""
+        cluster = self.cluster(3)
+        first, second, _ = nodes = cluster.nodes
+        addr, raft_addr = (f"127.0.0.1:{port}" for port in ports_find(2))
+        addresses = [(second.addr, second.raft_addr), (first.addr, first.raft_addr)]
+        self.moved(nodes, [*addresses, (addr, raft_addr)], copied=True)
+        for node in nodes:
+            node.log_wait("was copied or restored")
+            node.log_wait("votes normally again")
+        survivor = cluster.followers()[0]
+        cluster.leader().crash()
+        put_until_done(survivor, "without one", "3", FOUND_S)
 
     def test_another_clusters_home(self) -> None:
         """The node stays in its cluster, and reports once that its --peer is in another."""

@@ -225,8 +225,14 @@ static void header_fields_keep_their_bytes(void **unused) {
     } cases[] = {
         {"9a01020000 01 00000000 91c2", {MESSAGE_PRE_VOTE_RESULT, .vote_result.weak_vote = 1}},
         {"9a01040000 02 00000000 91c2", {MESSAGE_VOTE_RESULT, .vote_result.weak_vote = 2}},
-        {"9a01070000 cf8000008100000005 00000000 93000000",
-         {MESSAGE_HEARTBEAT, .heartbeat = {.levels = 0x8100000005, .cluster_full = true}}},
+        {"9a01030000 ce3ffffff0 00000000 930000c2",
+         {MESSAGE_VOTE, .vote.member_mark = MESSAGE_MARK_END - 1}},
+        {"9a01060000 ce40000000 00000000 94c2000000",
+         {MESSAGE_APPEND_RESULT, .append_result.from_copy = true}},
+        {"9a01070000 cf8000000000000050 00000000 93000000",
+         {MESSAGE_HEARTBEAT, .heartbeat = {.member_mark = 5, .cluster_full = true}}},
+        {"9a01080000 ce40000005 00000000 9200c2",
+         {MESSAGE_HEARTBEAT_RESULT, .heartbeat_result = {.levels = 5, .from_copy = true}}},
         {"9a01070000 cf7fffff0000000000 00000000 93000000",
          {MESSAGE_HEARTBEAT, .heartbeat.refused_blocks = MESSAGE_REFUSED_END - 1}},
         {"9a01080000 cf8000008100000005 00000000 9200c2",
@@ -261,15 +267,13 @@ static void header_fields_keep_their_bytes(void **unused) {
     }
 }
 
-/* Releases before 0.5.0 set bit 30 of a heartbeat and of its result. It is not a version. */
+/* Release 0.10.0 has its cluster versions in a heartbeat. They are not a mark. */
 static void other_header_bits_are_ignored(void **unused) {
     (void) unused;
     const frames_t none = {0};
     message_t message;
-    hex_decode(&message, "9a01070000 ce40000003 00000000 93000000", &none);
-    assert_int_equal(message.heartbeat.levels, 3);
-    hex_decode(&message, "9a01080000 ce40000003 00000000 9200c2", &none);
-    assert_int_equal(message.heartbeat_result.levels, 3);
+    hex_decode(&message, "9a01070000 cf0000000500000006 00000000 93000000", &none);
+    assert_int_equal(message.heartbeat.member_mark, 0);
     hex_decode(&message, "9a01130000 03 00000000 9200c2", &none);
     assert_false(message.ping.sound);
 }
