@@ -33,7 +33,13 @@ drax_tests_set(sim_rollbacks TIMEOUT 300
   FAIL_REGULAR_EXPRESSION "[^0-9]0 (of them undetected|nodes accepted a loss|nodes stopped with)")
 drax_command_test(sim_ties nice $<TARGET_FILE:drax_sim> --seeds 1 1300 --with differ --fleets only
   --no-shrink)
-drax_tests_set(sim_ties TIMEOUT 300 FAIL_REGULAR_EXPRESSION "[^0-9]0 stayed in a tie")
+drax_tests_set(sim_ties TIMEOUT 300 FAIL_REGULAR_EXPRESSION "states-tied 0")
+
+# A copy takes its original's place, and the network divides between them.
+drax_command_test(sim_copies nice $<TARGET_FILE:drax_sim> --seeds 1 600 --with copy --no-shrink)
+drax_tests_set(sim_copies TIMEOUT 300 FAIL_REGULAR_EXPRESSION "[^0-9]0 of them copies")
+
+drax_python_test(sim_outcomes test_sim_outcomes.py $<TARGET_FILE:drax_sim> ${CMAKE_SOURCE_DIR})
 
 # Schedules that reach a rare state, or once showed a bug. They drift as the code changes, so a fix
 # in the product needs a unit test or a scenario, and a mutant.

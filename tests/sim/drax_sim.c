@@ -41,6 +41,7 @@ static const char usage[] =
     "  --twice       runs each seed twice and compares the hashes\n"
     "  --no-shrink   does not make the schedule of a failure smaller\n"
     "  --save FILE   writes the schedule of a failure there\n"
+    "  --outcomes    only prints the outcomes that are accepted\n"
     "  --break       makes a check fail on purpose\n";
 
 static double cpu_s(void) {
@@ -173,6 +174,9 @@ static bool seeds_run(const sim_t *self) {
     counts_print(&counts, cpu_s() - begin_s, stdout);
     if (failures)
         printf("%" PRIu64 " seeds FAILED\n", failures);
+    const bool as_drawn = self->count > 1 && self->fleets == FLEETS_DRAWN && !self->nodes;
+    if (as_drawn)
+        failures += outcomes_excess_print(counts.outcomes, self->count, stdout);
     return failures == 0;
 }
 
@@ -218,19 +222,13 @@ static fleets_t fleets_of(const char *text) {
 
 static void options_read(sim_t *self, int argc, char **argv) {
     static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},
-        {"seeds", required_argument, NULL, 'S'},
-        {"nodes", required_argument, NULL, 'n'},
-        {"fleets", required_argument, NULL, 'F'},
-        {"with", required_argument, NULL, 'w'},
-        {"steps", required_argument, NULL, 'm'},
-        {"replay", required_argument, NULL, 'r'},
-        {"save", required_argument, NULL, 'f'},
-        {"trace", no_argument, NULL, 't'},
-        {"twice", no_argument, NULL, '2'},
-        {"no-shrink", no_argument, NULL, 'N'},
-        {"break", no_argument, NULL, 'b'},
-        {NULL, 0, NULL, 0},
+        {"seed", required_argument, NULL, 's'},   {"seeds", required_argument, NULL, 'S'},
+        {"nodes", required_argument, NULL, 'n'},  {"fleets", required_argument, NULL, 'F'},
+        {"with", required_argument, NULL, 'w'},   {"steps", required_argument, NULL, 'm'},
+        {"replay", required_argument, NULL, 'r'}, {"save", required_argument, NULL, 'f'},
+        {"trace", no_argument, NULL, 't'},        {"twice", no_argument, NULL, '2'},
+        {"no-shrink", no_argument, NULL, 'N'},    {"break", no_argument, NULL, 'b'},
+        {"outcomes", no_argument, NULL, 'o'},     {NULL, 0, NULL, 0},
     };
     int option;
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -270,6 +268,9 @@ static void options_read(sim_t *self, int argc, char **argv) {
         case 'b':
             self->broken_on_test = true;
             break;
+        case 'o':
+            outcomes_table_print(stdout);
+            exit(0);
         default:
             fputs(usage, stderr);
             exit(64);

@@ -99,7 +99,8 @@ static bool asker_has_removed(const checks_t *self, const message_t *answer) {
 /* Who asks it for its word takes it for the member. */
 static void check_copy(const checks_t *self, unsigned slot, const message_t *message) {
     bool votes = message->kind == MESSAGE_VOTE_RESULT && message->vote_result.granted;
-    bool acknowledges = message->kind == MESSAGE_APPEND_RESULT && !message->append_result.rejected;
+    bool acknowledges = message->kind == MESSAGE_APPEND_RESULT &&
+                        !message->append_result.rejected && !message->append_result.from_copy;
     if (self->slots[slot].copy && (votes || acknowledges) && !asker_has_removed(self, message))
         world_fail(self->world, "copies take no part", "slot %u %s in term %llu", slot,
                    votes ? "votes" : "acknowledges", U(message->term));

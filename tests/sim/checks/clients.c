@@ -5,7 +5,7 @@
  *                     it has had the data
  *   "liveness"        after the faults, each is ready, and its member serves (settle.c)
  *
- * seats.c checks that none of them bootstraps a second cluster, not even after a restart.
+ * endings.c checks that none of them bootstraps a second cluster, not even after a restart.
  */
 #include <string.h>
 

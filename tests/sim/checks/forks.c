@@ -192,13 +192,26 @@ void forks_begin(world_t *self, uint32_t absent) {
     world_event(self, self->now_us, forks_step, self, 0);
 }
 
+/* Whether a quorum of the voters in `config` are no members of the other history. */
+static bool quorum_is_apart(const config_t *config, const raft_actor_t *other) {
+    size_t apart = 0;
+    for (const member_t *at = config->members; at < config->members + config->count; at++)
+        apart += at->role == MEMBER_VOTER && other && other->core &&
+                 !config_member(raft_config(other->core), at->id);
+    return apart > config_voters(config) / 2;
+}
+
 static void takeover_watch(world_t *world, const raft_actor_t *raft) {
     forks_t *self = &world->forks;
     for (unsigned slot = 0; slot < WORLD_SLOTS && self->clock_behind && raft->pull.from; slot++) {
         if (!(self->kept >> slot & 1) || world->machines[slot].node != raft->pull.from)
             continue;
         world_trace(world, "n%u sends a snapshot of the abandoned history", slot);
-        world->counts.takeovers += self->verdict == MARKER_MISSING;
+        if (world->schedule->voters &&
+            quorum_is_apart(raft_config(raft->core), world_raft(world, slot)))
+            endings_split(world, OUTCOME_ABANDONED_HISTORY_RETURNS);
+        else if (self->verdict == MARKER_MISSING)
+            outcome_accept(world, OUTCOME_ABANDONED_HISTORY_RETURNS);
         self->kept = 0;
         forks_begin(world, UINT32_MAX);
     }
@@ -216,10 +229,11 @@ void forks_watch(machine_t *machine) {
     world->counts.waits_ended = 1;
     if (world->counts.rollbacks && machine->heals && !raft_leader(core))
         forks_begin(world, UINT32_MAX);
-    if (!world->schedule->impatient || !machine->heals || world->counts.writes_given_up)
+    if (!world->schedule->impatient || !machine->heals ||
+        world->counts.outcomes[OUTCOME_WRITES_GIVEN_UP])
         return;
     world_trace(world, "n%u gives up writes that its disk has dropped", machine->slot);
-    world->counts.writes_given_up = 1;
+    outcome_accept(world, OUTCOME_WRITES_GIVEN_UP);
     uint32_t absent = 0;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const process_t *raft = world_process(world, slot, ACTOR_RAFT);

@@ -222,10 +222,11 @@ static void served(void *hint, uint64_t connection, slice_t payload) {
         return;
     if (strcmp(answer.code, "KEY_NOT_FOUND") == 0)
         self->served |= 1u << slot;
-    /* A fleet's leader may take a copy for the member for a moment. The copy's writes then look
-     * like those of a later gateway, so the original cannot know its next write's outcome. */
+    /* A leader may have taken a copy for the member for a while. The copy's writes then look like
+     * those of a later gateway, so the original cannot know its next write's outcome. */
     const world_t *world = self->world;
-    if (strcmp(answer.code, "TIMEOUT") == 0 && world->schedule->voters &&
+    if (strcmp(answer.code, "TIMEOUT") == 0 &&
+        (world->schedule->voters || world->counts.copies_returned) &&
         world->machines[slot].node == world->fleet.original)
         connection_ask(self->world, connection, SERVING_MSGID + self->requests++, "delete",
                        "serving", nullptr);

@@ -307,7 +307,7 @@ static bool outcome_is_final(const settle_t *self) {
 /* After a rollback, the nodes disagree on the members. So the operator goes by their `problem`. */
 static bool copies_wait(const settle_t *self) {
     const world_t *world = self->world;
-    if (!world->counts.rollbacks || !outcome_is_final(self) || !seats_member_is_gone(world))
+    if (!world->counts.rollbacks || !outcome_is_final(self) || !endings_member_is_gone(world))
         return false;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         if (accept_is_suggested(&world->machines[slot]))
@@ -319,7 +319,7 @@ static bool copies_wait(const settle_t *self) {
 static void losses_accept(settle_t *self) {
     world_t *world = self->world;
     world_trace(world, "the operator gives up the members that are missing");
-    world->counts.losses_awaited = 1;
+    outcome_accept(world, OUTCOME_LOSS_AWAITED);
     users_finish(world->users);
     if (!world->forks.begun)
         forks_begin(world, UINT32_MAX);
@@ -338,20 +338,12 @@ static void settle_step(void *hint, uint64_t argument) {
     stranded_restart(world);
     if (world->schedule->voters)
         setting_give(world);
-    if (outcome_is_final(self) && seats_tie_lasts(world)) {
-        world_trace(world, "no voter is left to break the tie");
-        world->counts.fleets_tied = 1;
-        users_finish(world->users);
-        world->settled = true;
-        return;
-    }
-    const bool leaderless = outcome_is_final(self) && seats_quorum_is_lost(world);
-    if ((leaderless && seats_voter_waits(world)) || copies_wait(self)) {
-        if (!world->counts.losses_awaited)
+    const outcome_t ending = outcome_is_final(self) ? endings_find(world) : OUTCOME_NONE;
+    if (ending == OUTCOME_LOSS_AWAITED || (ending != OUTCOME_STATES_TIED && copies_wait(self))) {
+        if (!world->counts.outcomes[OUTCOME_LOSS_AWAITED])
             losses_accept(self);
-    } else if (leaderless && world->schedule->voters) {
-        world_trace(world, "the quorum is lost for good");
-        world->counts.quorums_lost = !world->counts.fleets_split && !world->counts.originals_voted;
+    } else if (ending && (world->schedule->voters || ending == OUTCOME_STATES_TIED)) {
+        outcome_accept(world, ending);
         users_finish(world->users);
         world->settled = true;
         return;

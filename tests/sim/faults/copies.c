@@ -1,7 +1,8 @@
 /* copies.c: a running node's data directory is copied, and the copy is started at another address.
  *
  * The operator counts the copy's machine neither as a node nor as a disk, and removes it when the
- * fault ends. check_copy in checks.c checks what a copy must not do.
+ * fault ends. check_copy in checks.c checks what a copy must not do. If a leader accepts the copy,
+ * the two change these roles, and all other checks go on.
  *
  * A *twin* is the copy of a fleet's only voter. It leads a history of its own, which the checks
  * cannot follow. So it is hidden from them, and twin_watch shows that it gains no member.
@@ -19,11 +20,16 @@ static machine_t *machine_free(world_t *self) {
     return NULL;
 }
 
+/* The copy of such a node would be a twin. */
+static bool may_lead_alone(const raft_t *core) {
+    return config_voters(raft_config(core)) == 1 || config_voters(raft_config_committed(core)) == 1;
+}
+
 bool copies_begin(machine_t *original, uint32_t after_ms, bool seen) {
     machine_t *copy = machine_free(original->world);
-    if (!copy || original->down || !original->node || original->lost ||
-        !world_raft(original->world, original->slot) ||
-        !world_raft(original->world, original->slot)->core)
+    const raft_actor_t *raft = world_raft(original->world, original->slot);
+    if (!copy || original->down || !original->node || original->lost || !raft || !raft->core ||
+        may_lead_alone(raft->core))
         return false;
     machine_wipe(copy);
     disk_copy(copy->disk, original->disk);
@@ -82,7 +88,7 @@ static bool is_reachable(const machine_t *machine) {
     return raft->alive && raft->paused_us <= world->now_us && !stalls_possible(raft);
 }
 
-void copies_watch(world_t *self) {
+static void original_watch(world_t *self) {
     world_fleet_t *fleet = &self->fleet;
     if (!fleet->copy_seen || fleet->original_missed)
         return;
@@ -105,8 +111,57 @@ unsigned copies_called(const world_t *self, const raft_actor_t *raft) {
     return WORLD_SLOTS;
 }
 
+/* Nothing tells a copy from its original once the member is removed. Either may ask to return, and
+ * either may be the first to answer the leader afterwards. And a copy whose original has been out
+ * of reach is a node that has moved. */
+static bool copy_may_succeed(const world_t *self, const member_t *member) {
+    return self->fleet.original_missed ||
+           (member->role != MEMBER_VOTER && ids_have(&self->fleet.removed, member->id));
+}
+
+/* The one whose address the member gets is the member, and the operator takes the other away. */
+static void copy_admit(world_t *self, const raft_actor_t *leader) {
+    const member_t *member = config_member(raft_config(leader->core), self->fleet.original);
+    if (!member || !copy_may_succeed(self, member))
+        return;
+    const unsigned slot = copies_called(self, leader);
+    if (slot == WORLD_SLOTS)
+        return;
+    const raft_actor_t *copy = world_raft(self, slot);
+    if (!copy || !copy->core) /* it has been rejected, and takes no part until it restarts */
+        return;
+    if (raft_clone_boot(leader->core, member->id) == raft_actor_boot(copy))
+        return; /* the leader has heard both at once, and rejects it although it calls it */
+    world_trace(self, "the copy n%u returns in the place of its original", slot);
+    self->counts.copies_returned++;
+    for (unsigned other = 0; other < WORLD_SLOTS; other++) {
+        machine_t *original = &self->machines[other];
+        if (original->node != member->id)
+            continue;
+        original->copy = true;
+        original->node = 0;
+        original->config_count = 0;
+    }
+    self->machines[slot].copy = false;
+    self->machines[slot].node = member->id;
+    self->machines[slot].lost = self->machines[slot].heals = true;
+    checks_copy_admitted(self->checks, slot, member->id);
+}
+
+void copies_watch(machine_t *machine) {
+    const raft_actor_t *raft = world_raft(machine->world, machine->slot);
+    original_watch(machine->world);
+    if (raft->core && raft_role(raft->core) == RAFT_LEADER && machine->config_count)
+        copy_admit(machine->world, raft);
+}
+
+/* After a takeover, a leader may have rejected the one that stays, which then needs a restart. */
 void copies_end(world_t *self) {
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
         if (self->machines[slot].copy)
             machine_leave(&self->machines[slot]);
+        else if (raft && raft->problem == RAFT_PROBLEM_COPY && self->counts.copies_returned)
+            machine_stop(&self->machines[slot], 0);
+    }
 }

@@ -3,7 +3,7 @@
  *
  * It never removes a member. It keeps at least as many instances as the greatest `voters`, and
  * takes a disk away only if the newest membership can do without it at that moment. The leader's
- * next change may still make the cluster depend on that disk (checks/seats.c).
+ * next change may still make the cluster depend on that disk (checks/endings.c).
  */
 #include "tests/sim/world/world_internal.h"
 
@@ -69,7 +69,7 @@ static bool may_lose(const machine_t *machine) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         if (world->machines[slot].lost || world->machines[slot].differs)
             return operator_may_lose(world, machine->slot);
-    return seats_quorum_exists(world, machine->slot);
+    return endings_quorum_exists(world, machine->slot);
 }
 
 /* ---- orderly stops ---- */

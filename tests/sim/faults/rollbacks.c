@@ -85,6 +85,8 @@ static void volumes_put_back(const rollback_t *self) {
     world_trace(world, "the slots %#x are rolled back", slots);
     world->counts.rollbacks++;
     world->counts.rollbacks_unseen += self->fault->other == ROLLBACK_UNSEEN;
+    if (self->fault->other == ROLLBACK_UNSEEN)
+        outcome_accept(world, OUTCOME_QUORUM_ROLLED_BACK);
     world->forks.marker = world->forks.markers;
     world->forks.accepts = self->fault->other == ROLLBACK_ACCEPTED;
     world->forks.kept = ~slots;

@@ -24,6 +24,11 @@
 #define COPIES_DEATHS_MAX 4u
 #define COPIES_ENDS_MS 9000u
 #define SCHEDULE_COPIES_STREAM 18u
+/* A copy takes the place of an original that is cut off, and the network divides between them. */
+#define TAKEOVER_IN_1000 40u
+#define TAKEOVER_SPLITS 2u
+#define TAKEOVER_ENDS_MS 14000u
+#define SCHEDULE_TAKEOVER_STREAM 27u
 /* A data directory is restored from an older copy. */
 #define OLD_HOMES_IN_1000 80u
 #define OLD_HOMES_ENDS_MS 8000u
@@ -194,6 +199,34 @@ static void copies_draw(schedule_t *self) {
     }
 }
 
+/* The copy knows that it is one. It runs at the last slot, which is free. */
+static void takeover_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_TAKEOVER_STREAM);
+    if (self->nodes < 3 || !stream_chance(&random, TAKEOVER_IN_1000))
+        return;
+    const uint32_t all = (1u << WORLD_SLOTS) - 1, copy = 1u << (WORLD_SLOTS - 1);
+    const uint32_t slot = (uint32_t) stream_range(&random, 0, self->nodes), original = 1u << slot;
+    uint32_t at_ms = between(&random, 500, 1500), lasts_ms = between(&random, 2000, 3500);
+    story_begin(self, TAKEOVER_ENDS_MS, 0);
+    self->faults[self->count++] = (fault_t){.at_ms = at_ms - between(&random, 0, 400),
+                                            .kind = FAULT_COPY,
+                                            .target = slot,
+                                            .other = 1,
+                                            .value = between(&random, 0, 1000)};
+    for (uint32_t side = original, left = TAKEOVER_SPLITS + 1; left; left--) {
+        self->faults[self->count++] = (fault_t){.at_ms = at_ms,
+                                                .kind = FAULT_PARTITION,
+                                                .target = side,
+                                                .other = all & ~side,
+                                                .lasts_ms = lasts_ms};
+        at_ms += between(&random, 500, lasts_ms);
+        lasts_ms = between(&random, 3000, 4500);
+        side = (between(&random, 0, all) | original) & ~copy;
+    }
+    if (stream_chance(&random, 300))
+        self->faults[self->count++] = death_draw(&random, self->nodes, TAKEOVER_ENDS_MS);
+}
+
 static void move_all_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_MOVE_ALL_STREAM);
     if (!stream_chance(&random, MOVE_ALL_IN_1000))
@@ -331,6 +364,7 @@ void stories_draw(schedule_t *self) {
     cramped_draw(self);
     far_draw(self);
     copies_draw(self);
+    takeover_draw(self);
     old_homes_draw(self);
     move_all_draw(self);
     strangers_draw(self);

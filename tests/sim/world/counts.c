@@ -30,13 +30,13 @@ static void faults_print(const counts_t *self, FILE *out) {
 
 static void limits_print(const counts_t *self, FILE *out) {
     fprintf(out,
-            "the power-loss wait ended in %" PRIu64 " runs, in %" PRIu64
-            " of them after a disk forgot; %" PRIu64 " nodes stopped with another history\n",
-            self->waits_ended, self->writes_given_up, self->forked);
+            "the power-loss wait ended in %" PRIu64 " runs; %" PRIu64
+            " nodes stopped with another history\n",
+            self->waits_ended, self->forked);
     fprintf(out,
             "%" PRIu64 " rollbacks of a quorum, %" PRIu64 " of them undetected; %" PRIu64
-            " nodes accepted a loss; %" PRIu64 " abandoned histories returned by wrong clocks\n",
-            self->rollbacks, self->rollbacks_unseen, self->losses_accepted, self->takeovers);
+            " nodes accepted a loss\n",
+            self->rollbacks, self->rollbacks_unseen, self->losses_accepted);
     fprintf(out,
             "%" PRIu64 " leaders paused for a minute or more, %" PRIu64
             " runs outlasted their sessions, %" PRIu64 " second clusters served again\n",
@@ -65,12 +65,6 @@ static void fleets_print(const counts_t *self, FILE *out) {
             "%" PRIu64 " large fleets: %" PRIu64 " client instances began, %" PRIu64
             " of them former members; %" PRIu64 " became members\n",
             self->fleets_large, self->clients_begun, self->members_turned, self->clients_joined);
-    fprintf(out,
-            "%" PRIu64 " fleets lost their quorum for good, %" PRIu64
-            " waited for accept-loss, %" PRIu64 " bootstrapped a second cluster, %" PRIu64
-            " stayed in a tie, %" PRIu64 " had a replaced original that voted\n",
-            self->quorums_lost, self->losses_awaited, self->fleets_split, self->fleets_tied,
-            self->originals_voted);
 }
 
 void counts_print(const counts_t *self, double cpu_s, FILE *out) {
@@ -125,5 +119,6 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             self->second_clusters);
     limits_print(self, out);
     fleets_print(self, out);
+    outcomes_print(self->outcomes, out);
     faults_print(self, out);
 }

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "tests/sim/checks/outcomes.h"
 #include "tests/sim/faults/schedule.h"
 
 /* Nothing but uint64_t. */
@@ -31,20 +32,17 @@ typedef struct counts {
     uint64_t released, shrunk, demotions, twins; /* `shrunk`: removals to below N-1 voters */
     uint64_t fleets_large, clients_begun, clients_joined, members_turned; /* clients.c */
     uint64_t retired, deploys, addresses_reused;
-    uint64_t quorums_lost, fleets_split, fleets_tied; /* runs that ended early */
-    uint64_t originals_voted;                         /* likewise (seats.c) */
-    uint64_t losses_awaited;              /* runs that needed `accept-loss` after the faults */
-    uint64_t losses_accepted;             /* times that a node ran that command */
+    uint64_t outcomes[OUTCOME_KINDS];     /* runs that had it */
+    uint64_t losses_accepted;             /* times that a node ran `accept-loss` */
     uint64_t rollbacks, rollbacks_unseen; /* of a quorum (rollbacks.c) */
-    uint64_t takeovers;                   /* by an abandoned history (forks.c) */
     /* Runs that went past one of the product's time limits. */
-    uint64_t waits_ended, writes_given_up; /* the power-loss wait; and that after a disk forgot */
-    uint64_t forked;                       /* nodes that stopped then */
-    uint64_t calls_ended;                  /* RAFT_FOREIGN_MS */
-    uint64_t leaders_paused;               /* RAFT_STILL_MS */
-    uint64_t sessions_ended;               /* SESSION_IDLE_MS */
-    uint64_t faults[FAULT_KINDS];          /* that took effect */
-    uint64_t struck[FAULT_KINDS];          /* runs in which one did */
+    uint64_t waits_ended;         /* the power-loss wait */
+    uint64_t forked;              /* nodes that stopped then */
+    uint64_t calls_ended;         /* RAFT_FOREIGN_MS */
+    uint64_t leaders_paused;      /* RAFT_STILL_MS */
+    uint64_t sessions_ended;      /* SESSION_IDLE_MS */
+    uint64_t faults[FAULT_KINDS]; /* that took effect */
+    uint64_t struck[FAULT_KINDS]; /* runs in which one did */
 } counts_t;
 
 void counts_add(counts_t *self, const counts_t *more);

@@ -300,7 +300,6 @@ void machine_wipe(machine_t *self) {
 
 void machine_node_forget(machine_t *self) {
     self->differs = self->copy = self->twin = self->removed = self->retires = false;
-    self->replaced_term = 0;
     self->linger_us = self->accepted_index = 0;
     self->world->forks.absent &= ~(1u << self->slot);
     self->world->forks.kept &= ~(1u << self->slot);

@@ -70,10 +70,9 @@ void operator_learn(process_t *raft) {
     machine_t *self = raft->machine;
     if (self->twin)
         twin_watch(self);
-    if (self->replaced_term)
-        seats_replaced_watch(self);
     if (self->copy || self->stranger.own)
         return;
+    copies_watch(self);
     seats_watch(self);
     if (self->heals && healed(self, raft->raft->core)) {
         self->lost = self->heals = false;

@@ -275,7 +275,7 @@ static void post_local(void *hint, actor_t to, message_t *message) {
     process_t *self = hint;
     if (message->kind == MESSAGE_OPENED && !disk_stopped(self->machine->disk)) {
         stranger_opened(self->machine, &message->opened);
-        seats_opened(self->machine, &message->opened);
+        endings_opened(self->machine, &message->opened);
     }
     /* A kill during a disk call is simulated as an I/O error, but a killed process reports none. */
     if (message->kind == MESSAGE_DISK_FAILED && disk_stopped(self->machine->disk))

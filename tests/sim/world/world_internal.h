@@ -26,6 +26,8 @@
  *   moves.c        all nodes move at once
  *   fleet.c        an orchestrator deploys, scales and replaces a fleet's instances
  *   seats.c        does a fleet keep its number of voters?
+ *   endings.c      can the cluster become whole again?
+ *   outcomes.c     if not, is that accepted?
  *   clients.c      do the client instances of a large fleet keep their rules?
  *   serving.c      during the faults: does a majority that is up serve?
  *   settle.c       after the faults: is the cluster whole again, and does it serve?
@@ -160,7 +162,6 @@ typedef struct machine {
     disk_t *disk;
     unsigned disks;          /* replaced so often */
     unsigned homes;          /* put back as they were, so often */
-    uint64_t replaced_term;  /* in which a copy took the place of this original; 0: none did */
     uint64_t accepted_index; /* for `accept-loss` before its next start; 0: none */
     unsigned refusals;
     unsigned moves;     /* to other addresses */
@@ -302,6 +303,7 @@ typedef struct world_fleet {
     ids_t released;       /* and those that were released, at any time */
     bool went_unreleased; /* a voter's short stop-wait has ended without a release */
     uint64_t late_swaps;  /* demotions after the faults */
+    outcome_t split;      /* as given to endings_split */
 } world_fleet_t;
 
 struct world {
@@ -578,8 +580,9 @@ bool rollbacks_begin(machine_t *leader, const fault_t *fault);
 /* A copy of the home as it is now starts elsewhere, after that time; `seen`: its storage can tell
  * that it is a copy. False: not possible now. */
 bool copies_begin(machine_t *original, uint32_t after_ms, bool seen);
-/* Notes whether a fleet's original is out of reach, so that its copy may take its place. */
-void copies_watch(world_t *self);
+/* After each turn of a node's raft process. Notes whether the original is out of reach, and whether
+ * its copy has taken its place. */
+void copies_watch(machine_t *machine);
 /* The slot of the copy, if `raft` takes its address for the member's; otherwise WORLD_SLOTS. */
 unsigned copies_called(const world_t *self, const raft_actor_t *raft);
 void copies_end(world_t *self);
@@ -633,24 +636,29 @@ bool fleet_setting_change(machine_t *self, uint32_t down_ms);
 
 /* After each turn of a node's raft process, before the operator learns its membership. */
 void seats_watch(machine_t *machine);
-/* The same for an original that its copy has replaced. */
-void seats_replaced_watch(machine_t *self);
-/* The storage of any node is about to tell this, which may show a second cluster. */
-void seats_opened(machine_t *self, const message_opened_t *opened);
-/* Whether a quorum of the newest membership has its disks, apart from the slot `without`. */
-bool seats_quorum_exists(const world_t *self, unsigned without);
-/* Whether a quorum has its disks, and some node's vote stays weak while a member is missing. */
-bool seats_voter_waits(const world_t *self);
-/* Whether some node's membership has a member that has gone with its disk, or lacks that node. */
-bool seats_member_is_gone(const world_t *self);
-/* Whether no node can ever be elected because voters have gone, and the design accepts that. */
-bool seats_quorum_is_lost(const world_t *self);
-/* Whether the leader reports differing states, and too few voters have the correct one. */
-bool seats_tie_lasts(const world_t *self);
+bool ids_have(const ids_t *self, uint64_t id);
 /* Whether every instance has the setting `voters`. */
 bool seats_all_set(const world_t *self);
 /* What a fleet whose nodes all run and agree on `config` still lacks; "": nothing. */
 const char *seats_missing(const world_t *self, const config_t *config);
+
+/* ---- endings.c ---- */
+
+/* The storage of any node is about to tell this, which may show a second cluster. */
+void endings_opened(machine_t *self, const message_opened_t *opened);
+/* Whether a quorum of the newest membership has its disks, apart from the slot `without`. */
+bool endings_quorum_exists(const world_t *self, unsigned without);
+/* Whether some node's membership has a member that has gone with its disk, or lacks that node. */
+bool endings_member_is_gone(const world_t *self);
+/* Why the cluster cannot become whole by itself; OUTCOME_NONE: it can. */
+outcome_t endings_find(const world_t *self);
+/* Ends the run of a fleet in which two histories each have a quorum. */
+void endings_split(world_t *self, outcome_t outcome);
+
+/* ---- outcomes.c ---- */
+
+/* Counts the outcome, or fails the run if it has not had the faults that explain it. */
+void outcome_accept(world_t *self, outcome_t outcome);
 
 /* ---- clients.c ---- */
 
