@@ -40,7 +40,7 @@ typedef struct census {
     uint64_t silent_voter;
     uint64_t plain; /* a learner that keeps up, and has proved to lack the setting */
     uint64_t stopping_learner, silent_learner;
-    uint64_t unheard_learner; /* it has had half of its time, and has never answered */
+    uint64_t late_learner; /* it has been silent for half of its time */
     bool learner_answers;
 } census_t;
 
@@ -127,8 +127,8 @@ static void learner_count(census_t *census, const seats_facts_t *facts,
     bool overdue = !member->notice.voters && member->known_ms >= SEATS_LEARNER_MS;
     const standing_t standing = seats_standing(facts, member);
     census->learner_answers |= !is_silent(facts, member);
-    if (is_silent(facts, member) && !member->known_ms && member->quiet_ms >= SEATS_LEARNER_MS / 2)
-        census->unheard_learner = member->id;
+    if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS / 2)
+        census->late_learner = member->id;
     if (standing == STANDING_LEAVING)
         census->stopping_learner = member->id;
     else if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS)
@@ -215,9 +215,9 @@ static seats_step_t voters_step(const census_t *census, bool join_waits) {
     return may_spread(census) ? step(SEATS_SPREAD, census->spare.id) : step(SEATS_NONE, 0);
 }
 
-/* An instance that stops while it asks to join leaves a member that never answers. In a scale-in,
- * such members can take all the room that an heir needs. But a joiner with a slow disk looks the
- * same, so nothing else shortens a learner's time. */
+/* An instance that stops while it joins leaves a member that does not answer. In a scale-in, such
+ * members can take all the room that an heir needs. But a joiner with a slow disk looks the same,
+ * so nothing else shortens a learner's time. */
 static bool lacks_room_for_heir(const seats_facts_t *facts, const census_t *census) {
     return facts->no_room && census->staying < census->wanted && !census->learner_answers;
 }
@@ -232,8 +232,8 @@ seats_step_t seats_next(const seats_facts_t *facts) {
         return step(SEATS_LEARNER_STOPPING, census.stopping_learner);
     if (census.silent_learner)
         return step(SEATS_LEARNER_SILENT, census.silent_learner);
-    if (census.unheard_learner && lacks_room_for_heir(facts, &census))
-        return step(SEATS_LEARNER_SILENT, census.unheard_learner);
+    if (census.late_learner && lacks_room_for_heir(facts, &census))
+        return step(SEATS_LEARNER_SILENT, census.late_learner);
     return step(SEATS_NONE, 0);
 }
 

@@ -289,6 +289,15 @@ static void a_learner_that_never_came_soon_makes_room(void **state) {
     assert_false(makes_room("WWWbd", SEATS_LEARNER_MS - 1, true));
 }
 
+/* Its snapshot was older than its own addition, so it has stopped without a notice. */
+static void a_learner_that_came_and_went_soon_makes_room(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("WWWd");
+    facts.members[3].quiet_ms = facts.members[3].known_ms = SEATS_LEARNER_MS / 2;
+    facts.no_room = true;
+    assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
+}
+
 /* ---- stops ---- */
 
 static bool releases(const char *letters, size_t member) {
@@ -493,6 +502,7 @@ int main(void) {
         cmocka_unit_test(nobody_joins_during_a_tie),
         cmocka_unit_test(a_tie_does_not_keep_learners_that_have_gone),
         cmocka_unit_test(a_learner_that_never_came_soon_makes_room),
+        cmocka_unit_test(a_learner_that_came_and_went_soon_makes_room),
         cmocka_unit_test(a_voter_is_released_only_if_a_quorum_stays),
         cmocka_unit_test(a_release_needs_answers_from_after_the_stop),
         cmocka_unit_test(a_learner_is_released_unless_its_promotion_can_come_back),
