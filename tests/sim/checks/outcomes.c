@@ -26,8 +26,9 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
         {.name = "quorum-vanished",
          .reason = "The disks of half of the voters are gone, and the others cannot tell that from "
                    "a partition.",
-         .needs = FAULT(VANISH) | FAULT(STOP_SEVERAL) | FAULT(DEPLOY) | FAULT(ORPHANS),
-         .ceiling = 400,
+         .needs =
+             FAULT(VANISH) | FAULT(STOP_SEVERAL) | FAULT(DEPLOY) | FAULT(ORPHANS) | FAULT(WIPE),
+         .ceiling = 310,
          .page = "docs/RECOVERY.md",
          .sentence = "Half of the voters or more are lost for good"},
     [OUTCOME_SECOND_CLUSTER] =
@@ -35,22 +36,22 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
          .reason = "New instances without `existing` have never heard of a member, or reach only a "
                    "stranger at a member's address. A first deploy looks the same to them.",
          .needs = FAULT(VANISH) | FAULT(STOP_SEVERAL) | FAULT(ORPHANS) | FAULT(NAME_GAP) |
-                  FAULT(NO_HOME),
-         .ceiling = 20,
+                  FAULT(NO_HOME) | FAULT(WIPE),
+         .ceiling = 8,
          .page = "docs/reference/FLEET-DETAILS.md",
          .sentence = "Only `existing` always prevents a second cluster"},
     [OUTCOME_STATES_TIED] =
         {.name = "states-tied",
          .reason = "Two states differ, and the voter that could break the tie is gone.",
          .needs = FAULT(DIFFER),
-         .ceiling = 70,
+         .ceiling = 30,
          .page = "docs/reference/LOGS.md",
          .sentence = "Compare exports from each node, and keep the correct node."},
     [OUTCOME_LAST_STATE_WRONG] =
         {.name = "last-state-wrong",
          .reason = "One disk is left, and a state can go wrong after any comparison.",
          .needs = FAULT(DIFFER),
-         .ceiling = 3,
+         .ceiling = 1,
          .page = "docs/reference/FLEET-DETAILS.md",
          .sentence = "If no other instance has the data either, restore a backup."},
     [OUTCOME_LOSS_AWAITED] =
@@ -59,7 +60,7 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
                    "operator knows that this member will not help.",
          .needs = FAULT(POWER) | FAULT(RETURN) | FAULT(COPY) | FAULT(OLD_HOME) | FAULT(ROLLBACK) |
                   FAULT(FORGET),
-         .ceiling = 70,
+         .ceiling = 45,
          .page = "docs/reference/FAILURES.md",
          .sentence = "The same step ends a node's wait for permanently lost members."},
     [OUTCOME_WRITES_GIVEN_UP] =
@@ -67,14 +68,14 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
          .reason = "A disk has dropped synced writes together with their note, so it looks like "
                    "any disk after a power loss.",
          .needs = FAULT(FORGET),
-         .ceiling = 130,
+         .ceiling = 120,
          .page = "docs/reference/FAILURES.md",
          .sentence = "This assumes that their disks kept all synced writes."},
     [OUTCOME_QUORUM_ROLLED_BACK] =
         {.name = "quorum-rolled-back",
          .reason = "All evidence of the later writes was rolled back with them.",
          .needs = FAULT(ROLLBACK),
-         .ceiling = 550,
+         .ceiling = 480,
          .page = "docs/reference/FAILURES.md",
          .sentence = "If a quorum is rolled back in this way, the cluster continues from the "
                      "earlier state"},
@@ -83,7 +84,7 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
          .reason =
              "There are two histories, and the members that could give one a quorum are gone.",
          .needs = FAULT(ROLLBACK) | FAULT(FORGET),
-         .ceiling = 35,
+         .ceiling = 18,
          .page = "docs/internals/consensus.md",
          .sentence = "If the voters are split evenly, there is no leader until an operator"},
     [OUTCOME_ABANDONED_HISTORY_RETURNS] =
@@ -91,7 +92,7 @@ static const outcome_row_t rows[OUTCOME_KINDS] = {
          .reason = "A quorum was rolled back without a trace, and its clocks are behind too, so "
                    "the abandoned history looks like the later one.",
          .needs = FAULT(ROLLBACK),
-         .ceiling = 12,
+         .ceiling = 8,
          .page = "docs/reference/FAILURES.md",
          .sentence = "With wrong clocks, or nodes that resume from a snapshot of their memory"},
 };

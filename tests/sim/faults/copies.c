@@ -122,7 +122,7 @@ static bool copy_may_succeed(const world_t *self, const member_t *member) {
 /* The one whose address the member gets is the member, and the operator takes the other away. */
 static void copy_admit(world_t *self, const raft_actor_t *leader) {
     const member_t *member = config_member(raft_config(leader->core), self->fleet.original);
-    if (!member || !copy_may_succeed(self, member))
+    if (!member || member->id == leader->node || !copy_may_succeed(self, member))
         return;
     const unsigned slot = copies_called(self, leader);
     if (slot == WORLD_SLOTS)
