@@ -116,6 +116,15 @@ static int locks_lose(state_t *self, const deletion_t *deletion, bool *others) {
     }
 }
 
+/* A rebuild makes an ordinary lease of a lock whose key is lost. Its holder may have ended it. */
+static int token_lose(state_t *self, uint64_t token, bool *others) {
+    lease_use_t use;
+    const int rc = lease_load(self, token, &use);
+    if (rc || use.lease.lock)
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
+    return lock_lose(self, token, others);
+}
+
 static int keys_lose(state_t *self, const request_t *operation, bool *others) {
     deletion_t deletion;
     if (!request_deletion(operation, &deletion))
@@ -133,7 +142,12 @@ static int keys_lose(state_t *self, const request_t *operation, bool *others) {
 int state_keys_lose(state_t *self, const request_t *operation, bool *others) {
     assert(self->applying);
     const uint64_t cost = self->budget.cost;
-    const int rc = keys_lose(self, operation, others);
+    const uint64_t token = operation->method == METHOD_UNLOCK ? operation->token
+                           : operation->has_fence             ? operation->fence_token
+                                                              : 0;
+    int rc = token ? token_lose(self, token, others) : 0;
+    if (rc == 0 && operation->method != METHOD_TXN)
+        rc = keys_lose(self, operation, others);
     self->budget.cost = cost;
     return rc;
 }

@@ -98,7 +98,8 @@ void state_doubt_set(state_t *self, state_doubt_t doubt, uint64_t upto);
 
 /* These two are only for a state_lost_fn. */
 /* Deletes the key, the directory or the range of the write `operation`, or the keys of the lease
- * that it revokes, whatever locks they have. Sets `*others` if a lock's lease had further keys. */
+ * that it revokes, whatever locks they have. Sets `*others` if a lock's lease had further keys.
+ * Of a transaction, only the fence counts. */
 [[nodiscard]] int state_keys_lose(state_t *self, const request_t *operation, bool *others);
 /* Continues far above all revisions, leases and waiters that the whole state can have numbered,
  * unless that was done already. */

@@ -86,11 +86,12 @@ static int part_lose(void *hint, const request_t *part, bool compare) {
     request_t change = *part;
     if (part->method == METHOD_LEASE_KEEPALIVE)
         change.method = METHOD_LEASE_REVOKE;
-    if (!changes_keys(&change) && change.method != METHOD_LEASE_REVOKE)
+    const bool txn = change.method == METHOD_TXN;
+    if (!changes_keys(&change) && change.method != METHOD_LEASE_REVOKE && !txn)
         return 0;
     bool others = false;
     const int rc = state_keys_lose(self->state, &change, &others);
-    if (rc == 0)
+    if (rc == 0 && (others || !txn))
         storage_lost_grow(self, others ? nullptr : &change);
     return rc;
 }

@@ -55,7 +55,10 @@ __attribute__((format(printf, 1, 2))) static void log_command(const char *format
     va_start(arguments, format);
     (void) vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    payload_t *block = text_block(NODE, BOOT, cluster_log.count, cluster_log.count - 1, text, 1);
+    size_t prev = cluster_log.count - 1; /* a block's number is its position */
+    while (prev && cluster_log.items[prev].kind != ENTRY_BLOCK)
+        prev--;
+    payload_t *block = text_block(NODE, BOOT, cluster_log.count, prev, text, 1);
     log_push((entry_t){.kind = ENTRY_BLOCK, .payload = block});
 }
 
@@ -625,21 +628,27 @@ static void a_history_with_a_hole_is_dropped(void **state) {
 /* ---- an entry that needs damaged data ---- */
 
 /* Makes `node` a running copy of `original`, in whose table the value of d/150 is damaged. */
-static void value_flip(fixture_t *node, const fixture_t *original) {
-    const char *table = temp_dir_first(&original->home, "state/*/*.ldb");
-    uint8_t *bytes;
-    size_t size;
-    (void) file_read(table, &bytes, &size);
-    const uint8_t *at = bytes + size - 10;
-    for (; memcmp(at, "value 150.", 10) != 0; at--)
-        assert_true(at > bytes); /* the last one: history comes first */
-    copy_make(node, original, table, 8 * (size_t) (at - bytes));
-    free(bytes);
+static void value_flip(fixture_t *node, const fixture_t *original, const char *text) {
+    glob_t tables;
+    size_t found = 0;
+    assert_int_equal(glob(temp_dir_path(&original->home, "state/*/*.ldb"), 0, NULL, &tables), 0);
+    for (char **table = tables.gl_pathv; *table && !found; table++) {
+        uint8_t *bytes;
+        size_t size;
+        (void) file_read(*table, &bytes, &size);
+        for (size_t at = 0; at + strlen(text) <= size; at++) /* the last one: history comes first */
+            found = memcmp(bytes + at, text, strlen(text)) == 0 ? at : found;
+        if (found)
+            copy_make(node, original, *table, 8 * found);
+        free(bytes);
+    }
+    globfree(&tables);
+    assert_true(found);
     (void) snprintf(damage_text, sizeof damage_text, "a damaged value");
 }
 
 static void value_damage(fixture_t *node, const fixture_t *original) {
-    value_flip(node, original);
+    value_flip(node, original, "value 150.");
     node_start(node);
 }
 
@@ -714,13 +723,13 @@ static void a_replayed_write_that_reads_a_lost_key_loses_its_keys(void **state) 
     fixture_clear(&original);
 }
 
-/* Replays the unflushed entries of `original` on a damaged copy. The lost keys include some with a
- * TTL, so the revisions are in doubt. */
-static void doubted_replay(fixture_t *node, fixture_t *original) {
+/* Replays the unflushed entries of `original` on a copy in which `text` is damaged. The lost keys
+ * must have a TTL or a lease, so that the revisions are in doubt. */
+static void doubted_replay(fixture_t *node, fixture_t *original, const char *text) {
     const home_damage_t found = {.number = 1, .step = HOME_STEP_REBUILD};
     replicate(original);
     storage_actor_destroy(&original->storage);
-    value_flip(node, original);
+    value_flip(node, original, text);
     assert_int_equal(home_damage_save(&unsynced, node->home.path, &found), 0);
     node_start(node);
     run(node, NULL);
@@ -746,7 +755,7 @@ static void a_replay_misses_no_expiry(void **state) {
     log_expiry("brief", state_revision(original.storage->state), 1000);
     replicate(&original);
     assert_int_equal(state_key_revision(original.storage->state, slice_of_text("brief")), 0);
-    doubted_replay(&node, &original);
+    doubted_replay(&node, &original, "value 150.");
     assert_int_equal(state_key_revision(node.storage->state, slice_of_text("brief")), 0);
     assert_int_equal(read_key(&node, "brief", "v"), RPC_UNAVAILABLE);
     fixture_clear(&node);
@@ -759,12 +768,13 @@ static void a_replay_gives_out_no_revision_of_an_expiry_again(void **state) {
     (void) state;
     original_make(&original, 1);
     node_start(&original);
+    run(&original, NULL); /* so that the expiry is all that is replayed */
     log_expiry("d/152", state_key_revision(original.storage->state, slice_of_text("d/152")),
                86400000);
     replicate(&original);
     const uint64_t revision = state_revision(original.storage->state);
     assert_int_equal(state_key_revision(original.storage->state, slice_of_text("d/152")), 0);
-    doubted_replay(&node, &original);
+    doubted_replay(&node, &original, "value 150.");
     assert_true(state_revision(node.storage->state) >= revision);
     fixture_clear(&node);
     fixture_clear(&original);
@@ -784,8 +794,29 @@ static void a_replay_reports_the_keys_on_the_lease_of_a_lost_lock(void **state) 
     node_restart(&original);
     assert_int_equal(read_key(&original, "beside", "v"), RPC_OK);
     log_command("[0, 1, \"lock\", [\"held\", {\"ttl_ms\": 86400000}]]");
-    doubted_replay(&node, &original);
+    doubted_replay(&node, &original, "value 150.");
     assert_int_equal(read_key(&node, "beside", "v"), RPC_UNAVAILABLE);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
+static void a_replayed_unlock_ends_the_lease_of_a_lost_lock(void **state) {
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    node_start(&original);
+    log_command("[0, 1, \"lock\", [\"m\", {\"ttl_ms\": 86400000, \"value\": \"its holder\"}]]");
+    replicate(&original);
+    const unsigned long long token = original.storage->state->meta.granted;
+    for (unsigned i = 0; i < 20; i++) /* so that other blocks have the records around it */
+        log_command("[0, 1, \"put\", [\"%c%u\", \"%0600u\"]]", "ln"[i % 2], i, i);
+    log_command("[0, 1, \"put\", [\"z\", \"v\", {\"lease\": %llu}]]", token);
+    run(&original, NULL);
+    node_restart(&original);
+    log_command("[0, 1, \"unlock\", [\"m\", %llu]]", token);
+    doubted_replay(&node, &original, "its holder");
+    assert_int_equal(read_key(&node, "z", "v"), RPC_UNAVAILABLE);
     fixture_clear(&node);
     fixture_clear(&original);
 }
@@ -805,7 +836,7 @@ static void a_replay_applies_a_write_that_checks_an_intact_revision(void **state
         log_command(txn, keys[i], (unsigned long long) index, keys[i]);
         replicate(&original);
     }
-    doubted_replay(&node, &original);
+    doubted_replay(&node, &original, "value 150.");
     assert_int_equal(read_key(&node, "d/000", "v"), RPC_OK);
     assert_int_equal(read_key(&node, "d/003", "v"), RPC_UNAVAILABLE); /* it was written twice */
     assert_int_equal(read_key(&node, "new", "v"), RPC_OK);
@@ -928,8 +959,11 @@ static void recent_make(fixture_t *node, unsigned seed) {
     for (unsigned i = 0; i < RECENT_KEYS; i++) {
         log_command("[0, 1, \"put\", [\"d/%02u0.n\", \"100\"]]", i);
         log_command("[0, 1, \"put\", [\"d/%02u0.r\", \"%u\"]]", i, i);
+        /* So that a damaged block has only some of these keys. */
+        log_command("[0, 1, \"put\", [\"d/%02u0.z\", \"%0500u\"]]", i, i);
     }
     run(node, NULL);
+    const uint64_t revision = state_revision(node->storage->state);
     for (unsigned number = 0; number < 2 * RECENT_WRITES; number++) {
         if (number == RECENT_WRITES) {
             run(node, NULL);
@@ -937,6 +971,7 @@ static void recent_make(fixture_t *node, unsigned seed) {
         }
         recent_write(node, &seed, number);
     }
+    assert_true(state_revision(node->storage->state) > revision + RECENT_WRITES / 2);
     assert_int_equal(state_flushed(node->storage->state), cluster_log.count - RECENT_WRITES);
     storage_actor_destroy(&node->storage);
 }
@@ -992,7 +1027,7 @@ static void no_flipped_bit_gives_a_recent_write_a_wrong_result(void **state) {
     (void) state;
     const char *wanted = getenv("DRAX_TEST_FLIPS");
     unsigned doubted = 0;
-    for (unsigned seed = 1; seed <= (wanted ? strtoul(wanted, NULL, 10) / 10 : 1); seed++) {
+    for (unsigned seed = 1; seed <= (wanted ? strtoul(wanted, NULL, 10) / 10 : 2); seed++) {
         fixture_t original, healthy, node;
         recent_make(&original, seed);
         copy_make(&healthy, &original, "", 0);
@@ -1109,6 +1144,7 @@ int main(void) {
         cmocka_unit_test(a_replay_misses_no_expiry),
         cmocka_unit_test(a_replay_gives_out_no_revision_of_an_expiry_again),
         cmocka_unit_test(a_replay_reports_the_keys_on_the_lease_of_a_lost_lock),
+        cmocka_unit_test(a_replayed_unlock_ends_the_lease_of_a_lost_lock),
         cmocka_unit_test(a_replay_applies_a_write_that_checks_an_intact_revision),
         cmocka_unit_test(the_write_that_finds_the_damage_destroys_nothing),
         cmocka_unit_test(the_only_voter_of_a_paused_fleet_gives_up_no_key),
