@@ -188,6 +188,8 @@ static order_t order_find(const world_t *self) {
         const member_t *member = config_member(config, machine->node);
         if (machine_is_old(machine))
             return (order_t){.events = order.events}; /* older releases promised less */
+        if (member && slot == operator_leader(self) && copy_is_called(self, member))
+            return (order_t){.events = order.events}; /* such a node cannot answer this leader */
         if (member && machine_well(machine) && elects(self, slot) &&
             !voter_pulls_slowly(self, slot, member) && !copy_is_called(self, member))
             *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;

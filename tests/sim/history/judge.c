@@ -119,9 +119,12 @@ static void floor_judge(history_t *self, const operation_t *operation, uint64_t 
                          U(revision), U(operation->floor_compacted));
 }
 
-/* Each node keeps as much history as it likes, but it can always serve the current revision. */
+/* Each node keeps as much history as it likes, but it can always serve the current revision. It may
+ * also close a list's view, which has no oldest revision. */
 static void compacted_judge(history_t *self, const operation_t *operation) {
     uint64_t asked = model_past_revision(&operation->request), oldest = operation->reply.detail;
+    if (operation->request.has_view && !oldest)
+        return;
     if (!asked || oldest <= asked || oldest > model_revision(replay_model(self->replay)))
         history_violated(self, "compacted", operation,
                          "revision %llu is refused, and %llu is said to be the oldest", U(asked),

@@ -75,7 +75,8 @@ static bool counts(const history_t *self, const operation_t *operation) {
         (kind == METHOD_KIND_READ && model_past_revision(&operation->request)))
         return false;
     const replayed_t *replayed = replay_find(self->replay, operation->request.msgid);
-    if (operation->request.view || (replayed && replayed->dropped))
+    const bool view_gone = operation->request.has_view && operation->reply.code == RPC_COMPACTED;
+    if (operation->request.view || view_gone || (replayed && replayed->dropped))
         return false;
     if (kind == METHOD_KIND_READ)
         return !operation->request.stale && answered && stored(operation->reply.code);
@@ -139,8 +140,8 @@ static size_t sessions_merge(history_t *self, linear_op_t *ops, size_t count) {
                              "answered otherwise than the same request before");
         if (last->likely && ops[i].likely)
             history_violated(self, "exactly once", history_operation(self, ops[i].request.msgid),
-                             "done again: it made revision %llu, and %llu before",
-                             U(ops[i].likely), U(last->likely));
+                             "done again: it made revision %llu, and %llu before", U(ops[i].likely),
+                             U(last->likely));
         /* Attempts differ if a user has reused a seq. Only the one that was applied counts. */
         bool applied = ops[i].likely && last->returned == LINEAR_OPEN;
         if (ops[i].returned < last->returned || applied) {
