@@ -64,7 +64,9 @@ void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
     if (!self->options.voters)
         return;
     const config_t *config = raft_actor_members(self);
-    if (!fleet->led_ms || (self->core && raft_leader(self->core))) /* a start needs time too */
+    /* A start needs time too, and so does an election that waits for this node's disk. */
+    if (!fleet->led_ms ||
+        (self->core && (raft_leader(self->core) || !raft_hard_durable(self->core))))
         fleet->led_ms = now_ms;
     const bool shrinks = fleet->last_call_index && config->index > fleet->last_call_index;
     if (shrinks || config->count > MIN_OF(config_voters(config), self->options.voters))
