@@ -3,7 +3,7 @@
  * An actor owns its state and works in turns: it receives messages, then takes one turn, in which
  * it writes, applies and sends. It knows no socket, thread or clock: messages leave through the
  * post it was given and time arrives as an argument. So the same actor runs as a process over ipc,
- * as a thread over inproc, and in a simulation.
+ * beside the others in one process, and in a simulation.
  */
 #ifndef DRAX_ACTORS_ACTOR_H
 #define DRAX_ACTORS_ACTOR_H

@@ -13,7 +13,7 @@
  *     drax_node_stop(&node);
  *     drax_node_options_destroy(&options);
  *
- * The three actors that draxd runs as processes run as threads here; the protocol, the files and
+ * The three actors that draxd runs as processes share two threads here; the protocol, the files and
  * what is promised are the same, and nodes in programs and draxd processes form clusters together.
  * A process may hold any number of nodes, of the same cluster or of several.
  *
@@ -110,7 +110,7 @@ typedef enum { DRAX_PORT_CLIENTS, DRAX_PORT_PEERS } drax_node_port_t;
  * After false, the node asks again later.
  *
  * The node asks repeatedly. Keep the socket open until drax_node_stop has returned, or until it has
- * been neither named nor used for 30 s. Called by the node's threads, and at a client instance by
+ * been neither named nor used for 30 s. Called by the node's threads, and by
  * those of its clients: it must be thread-safe, must not wait, and must not call the node or a
  * client. */
 typedef bool drax_node_route_fn(void *hint, drax_node_port_t port, const char *address, char *path,
@@ -127,8 +127,9 @@ DRAX_API void drax_node_options_transport_set(drax_node_options_t *self, drax_no
 typedef enum { DRAX_LOG_ERROR, DRAX_LOG_WARNING, DRAX_LOG_INFO, DRAX_LOG_DEBUG } drax_log_level_t;
 
 /* Gets the node's log: `actor` is "storage", "raft" or "gateway", `text` one line of printable
- * characters without a newline; both are borrowed. Called by the node's threads, several at a time:
- * it must be thread-safe, must not wait for long, and must not call the node. */
+ * characters without a newline; both are borrowed. A node calls it a moment after the event, on a
+ * thread that does nothing else. It may use the node and its clients, but must not stop the node.
+ * If it falls 4096 lines behind, lines are dropped. drax_node_stop waits for the last call. */
 typedef void drax_node_log_fn(void *hint, drax_log_level_t level, const char *actor,
                               const char *text);
 
@@ -377,7 +378,9 @@ DRAX_API void drax_node_sigterm(int number);
 /* A client of this node, without a network between them; the caller ends it with drax_destroy,
  * before or after the node is stopped. It reaches no other node: what the node answers is
  * linearizable as anywhere, but when the node is cut off, so is this client. It is an
- * administrator. DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM. */
+ * administrator. Its blocking calls do the node's work on the calling thread, so without ports, a
+ * disk that hangs can make one outlast a timeout of 5 s or more (EMBEDDED-NODES.md).
+ * DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_node_store(drax_node_t *self, drax_t **out);
 
 /* Opens a connection to a port of a node that has a transport, without waiting. Returns a

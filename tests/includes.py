@@ -40,7 +40,7 @@ SHOWS = {
     "actors/raft": "raft_actor",
     "actors/storage": "salvage storage_actor worker",
     "actors/gateway": "envelope gateway_actor",
-    "actors/life": "direct extra_port life loop",
+    "actors/life": "direct extra_port host life lines loop",
     "actors/draxd": "memory process run watchdog",
     "actors/etcd/transport": "call certificates etcd.pb-c methods server",
     "actors/etcd/services": "services",

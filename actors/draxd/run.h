@@ -1,13 +1,12 @@
 /* run.h: the process that hosts one actor, or all three, until a signal or a failure ends it.
  *
  * The main thread handles signals, sends watchdog heartbeats, checks memory and reports readiness.
- * A single actor runs on that thread too. Three actors (--actors threads) have one thread each.
+ * A single actor runs on that thread too. Three actors (--actors threads) have a host (host.h).
  *
  * Invariants
- *  1. If an actor's thread fails, the whole process exits immediately, as in a crash. But
+ *  1. If one of three actors fails, the whole process exits immediately, as in a crash. But
  *     a process whose store is gone may have to wait first (home_wait.h).
  *  2. Watchdog heartbeats are sent only while all of the actors take turns.
- *  3. The actors stop one after the other, in the same order as processes: gateway, raft, storage.
  */
 #ifndef DRAX_ACTORS_RUN_H
 #define DRAX_ACTORS_RUN_H

@@ -20,6 +20,7 @@ typedef struct envelope {
     method_t method;     /* for the metrics; set by the gateway */
     bool irreplaceable;  /* the etcd port cannot fetch the response again; set by the gateway */
     bool lockstep;       /* from a REQ socket, which takes any message for its next response */
+    bool of_line;        /* from a client in this process (actors/life/host/lines.h) */
     sender_t sender;
     call_info_t caller;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */

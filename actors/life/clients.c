@@ -270,6 +270,7 @@ int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
     (*envelope)->sender = sender;
     (*envelope)->caller = caller_read(self);
     (*envelope)->lockstep = is_from_req(self);
+    (*envelope)->of_line = false;
     (*envelope)->user = 0;
     (*envelope)->size = size;
     (*envelope)->id_size = id_size;

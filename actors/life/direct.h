@@ -1,8 +1,8 @@
 /* direct.h: direct gets, which a host program's thread answers from its embedded node's memory.
  *
- * This is the one exception to the rule that an actor's state belongs to one thread: while storage
- * waits for its next turn, one caller at a time may use it for a get or `exists`. That saves the
- * four or more thread switches of a request through the gateway.
+ * This is the one case in which an actor's state is used outside its turns: while storage waits for
+ * its next turn, one caller at a time may use it for a get or `exists`. That saves a turn of the
+ * gateway and of storage, and on a node with ports also two thread switches.
  *
  * Invariants
  *  1. The response is one that the gateway could give at that moment. In any doubt there is none,
@@ -35,16 +35,16 @@ typedef struct direct {
 void direct_open(direct_t *self, stats_t *stats);
 void direct_close(direct_t *self);
 
-/* Storage's thread calls the first before it waits, and the second before it goes on. */
+/* Storage calls the first after each turn, and the second before the next. */
 void direct_lend(direct_t *self, storage_actor_t *storage);
 void direct_reclaim(direct_t *self);
-/* The gateway's thread calls this after each turn, and at its end. */
+/* The gateway calls this after each turn. */
 void direct_allow(direct_t *self, gateway_bypass_t allowed);
 
 /* For any thread. If it returns true, it has initialized `response`. */
 bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response);
 
-/* As direct_answer, for the gateway's thread, which serves the host's other processes with it. It
+/* As direct_answer, for the gateway, which serves the host's other processes with it. It
  * does not wait for another caller. */
 slice_t direct_gateway_answer(void *self, gateway_bypass_t allowed, slice_t request, buffer_t *out);
 

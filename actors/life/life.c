@@ -21,7 +21,6 @@
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
-#include "broker/link/endpoint.h"
 #include "broker/parent_only.h"
 #include "store/home/claim.h"
 #include "store/home/mounts.h"
@@ -211,16 +210,6 @@ static uint64_t life_deadline(const void *hint, uint64_t now_ms) {
     return at_ms < security_deadline(&self->security) ? at_ms : security_deadline(&self->security);
 }
 
-static void direct_update(void *hint, bool waits) {
-    const life_t *self = hint;
-    if (self->storage && waits)
-        direct_lend(self->options.direct, self->storage);
-    else if (self->storage)
-        direct_reclaim(self->options.direct);
-    else if (self->gateway && waits)
-        direct_allow(self->options.direct, gateway_actor_bypass(self->gateway));
-}
-
 /* ---- making the actor ---- */
 
 static uint64_t wall_us(void *hint) {
@@ -356,17 +345,9 @@ static int raft_make(life_t *self) {
     return rc;
 }
 
-static int clients_open(life_t *self, char *detail, size_t detail_size) {
-    const life_options_t *options = &self->options;
-    char endpoint[ENDPOINT_BYTES];
-    if (options->inproc)
-        life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
-    return listeners_new(&self->front, options, &self->security, self->loop,
-                         options->inproc ? endpoint : NULL, detail, detail_size);
-}
-
 static int gateway_make(life_t *self, char *detail, size_t detail_size) {
-    int rc = clients_open(self, detail, detail_size);
+    int rc = listeners_new(&self->front, &self->options, &self->security, self->loop, detail,
+                           detail_size);
     if (rc)
         return rc;
     gateway_options_t options = {.post = mail_post(self->mail),
@@ -446,7 +427,6 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
         own->transport ? own->transport->listen[TRANSPORT_PEERS] : own->settings->raft_addr;
     mail_options_t options = {.context = own->context,
                               .actor = own->actor,
-                              .inproc = own->inproc,
                               .queues = own->queues,
                               .raft_bind = listens ? raft_bind : NULL,
                               .transport = own->transport,
@@ -517,11 +497,11 @@ void life_destroy(life_t **self_p) {
     free(self);
 }
 
-void *life_context_new(bool gateway) {
+void *life_context_new(bool client_port) {
     void *context = zmq_ctx_new();
     if (context) {
         (void) zmq_ctx_set(context, ZMQ_MAX_SOCKETS, LIFE_SOCKETS_MAX);
-        (void) zmq_ctx_set(context, ZMQ_IO_THREADS, gateway ? 2 : 1);
+        (void) zmq_ctx_set(context, ZMQ_IO_THREADS, client_port ? 2 : 1);
     }
     return context;
 }
@@ -535,13 +515,27 @@ loop_t *life_loop(life_t *self) {
 }
 
 int life_run(life_t *self) {
-    if (self->options.direct)
-        loop_around_wait(self->loop, direct_update, self);
     int rc = loop_run(self->loop);
-    if (self->options.direct && self->gateway)
-        direct_allow(self->options.direct, (gateway_bypass_t){.gets = GATEWAY_GETS_NONE});
-    obstacle_report(self); /* it may be what ended the loop */
     return rc == LOOP_DONE ? 0 : rc;
+}
+
+int life_step(life_t *self, bool looks, uint64_t *due_ms) {
+    direct_t *direct = self->options.direct;
+    if (direct && self->storage)
+        direct_reclaim(direct);
+    const int rc = loop_step(self->loop, looks, due_ms);
+    if (direct && self->storage && rc == 0)
+        direct_lend(direct, self->storage);
+    if (direct && self->gateway)
+        direct_allow(direct, rc ? (gateway_bypass_t){.gets = GATEWAY_GETS_NONE}
+                                : gateway_actor_bypass(self->gateway));
+    if (rc)
+        obstacle_report(self); /* it may be what ended the loop */
+    return rc;
+}
+
+bool life_storage_is_quick(const life_t *self) {
+    return storage_actor_is_quick(self->storage);
 }
 
 const char *life_failure(const life_t *self, int rc) {
@@ -558,8 +552,4 @@ void life_stop(life_t *self, bool hurried, uint64_t now_ms) {
 
 void life_linger(life_t *self, uint64_t now_ms) {
     gateway_actor_linger(self->gateway, now_ms);
-}
-
-void life_clients_endpoint(char *out, size_t size, const char *inproc) {
-    snprintf(out, size, "inproc://drax-%.*s-clients", ENDPOINT_NAME_BYTES - 1, inproc);
 }

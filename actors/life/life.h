@@ -1,8 +1,8 @@
 /* life.h: one life of one actor: its mail, the actor itself and the loop that gives it turns.
  *
- * Owns: those three. Must not know: whether it lives in a process (run.c) or in a thread of a host
- * program (node.c); who that is adds what ends it to the loop. Everything but life_new's options
- * belongs to one thread.
+ * Owns: those three. Must not know: whether it lives in a process of its own (run.c) or beside the
+ * other actors (host/host.h); who that is adds what ends it to the loop. Everything but life_new's
+ * options belongs to one thread at a time.
  */
 #ifndef DRAX_ACTORS_LIFE_H
 #define DRAX_ACTORS_LIFE_H
@@ -30,7 +30,7 @@ typedef struct life_options {
     zap_t *zap;            /* of that context; without a key, only the gateway needs it */
     const char *home;      /* "." for a process that made it its working directory, else its path */
     home_anchor_t *anchor; /* of that home; only storage checks it, because a disk can hang */
-    const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
+    const char *inproc;    /* the endpoint of an embedded node for its clients; else NULL */
     bool unbound;          /* no port for clients or peers */
     bool closed_time_runs; /* TTLs run while the node is stopped (actors/storage/closed_time.h) */
     bool local_required;   /* the host calls through the local socket */
@@ -38,13 +38,14 @@ typedef struct life_options {
     bool memory_advisory;  /* as in storage_options_t */
     const extra_port_t *extra_port; /* only for the gateway; may be NULL */
     struct direct *direct;          /* of an embedded node (direct.h); else NULL */
+    struct lines *lines;            /* likewise (host/lines.h) */
     /* Carries the node's connections instead of TCP; may be NULL. */
     const transport_t *transport;
-    /* Of each actor, where all three are threads of a draxd; else NULL. */
+    /* Of each actor, where all three are in one process; else NULL. */
     link_queue_t *const *queues;
     /* Called once, when the actor can do its part. */
     void (*ready)(void *hint);
-    /* Called now and then within a turn that takes long; may be NULL. */
+    /* Called now and then within a turn that takes long, and before a sync; may be NULL. */
     void (*busy)(void *hint);
     /* Called in the raft actor's turns until it is ready, with what keeps the node from joining a
      * cluster, or with "" if nothing does; may be NULL. */
@@ -64,8 +65,8 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
 void life_destroy(life_t **self);
 
 /* A ZeroMQ context with room for the sockets of a node's lives; NULL: no descriptor or memory.
- * One for a `gateway` has a second I/O thread, which serves the clients' TCP connections. */
-void *life_context_new(bool gateway);
+ * With a `client_port`, it has a second I/O thread, which serves the clients' TCP connections. */
+void *life_context_new(bool client_port);
 /* Whether the process can still open `count` descriptors. */
 bool life_descriptors_left(unsigned count);
 
@@ -73,6 +74,10 @@ loop_t *life_loop(life_t *self);
 
 /* Gives turns until the actor has stopped (0), cannot go on, or a source of the loop ends it. */
 int life_run(life_t *self);
+/* Instead of life_run: takes one turn, as loop_step does. */
+int life_step(life_t *self, bool looks, uint64_t *due_ms);
+/* As storage_actor_is_quick. */
+bool life_storage_is_quick(const life_t *self);
 /* Why life_run has failed with `rc`. */
 const char *life_failure(const life_t *self, int rc);
 
@@ -84,8 +89,5 @@ void life_linger(life_t *self, uint64_t now_ms);
 
 /* Reads the key file again; likewise. */
 void life_keys_reload(life_t *self);
-
-/* Where clients in the same process connect to the gateway of the embedded node `inproc`. */
-void life_clients_endpoint(char *out, size_t size, const char *inproc);
 
 #endif

@@ -30,6 +30,9 @@
 /* Descriptors that one wait tells of; the others are told of by the next. */
 #define LOOP_EVENTS_MAX 32
 
+/* In place of a descriptor. */
+#define POLLED (-1)
+
 typedef struct {
     void *socket; /* NULL: a plain descriptor */
     int fd;
@@ -47,12 +50,11 @@ typedef struct {
 
 struct loop {
     int epoll_fd;
-    loop_wait_fn *around_wait; /* may be NULL */
-    void *around_wait_hint;
     loop_source_t *sources;
     size_t count, capacity;
     loop_turn_t turns[8];
     size_t turn_count;
+    bool level;   /* a descriptor may have stayed readable, which gives no further edge */
     bool changed; /* a handler added or removed a source: start the scan again */
 };
 
@@ -103,6 +105,13 @@ int loop_add_bell(loop_t *self, int fd, loop_fn *handler, void *hint) {
     return rc;
 }
 
+int loop_add_polled(loop_t *self, loop_fn *handler, void *hint) {
+    if (!ARRAY_RESERVE(self->sources, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
+    self->sources[self->count++] = (loop_source_t){.fd = POLLED, .handler = handler, .hint = hint};
+    return 0;
+}
+
 void loop_remove(loop_t *self, void *socket, int fd) {
     for (size_t i = 0; i < self->count; i++) {
         if (self->sources[i].socket != socket || (!socket && self->sources[i].fd != fd))
@@ -129,8 +138,7 @@ int loop_each_turn(loop_t *self, loop_fn *turn, loop_deadline_fn *deadline, void
     return 0;
 }
 
-static long loop_wait_ms(const loop_t *self) {
-    uint64_t now_ms = clock_now_ms();
+static uint64_t loop_deadline(const loop_t *self, uint64_t now_ms) {
     uint64_t deadline = now_ms + LOOP_WAIT_MAX_MS;
     for (size_t i = 0; i < self->turn_count; i++) {
         if (!self->turns[i].deadline)
@@ -138,7 +146,7 @@ static long loop_wait_ms(const loop_t *self) {
         uint64_t at = self->turns[i].deadline(self->turns[i].hint, now_ms);
         deadline = at < deadline ? at : deadline;
     }
-    return deadline > now_ms ? (long) (deadline - now_ms) : 0;
+    return deadline > now_ms ? deadline : now_ms;
 }
 
 /* Asks the sockets that were used; true when a handler is due, so that there is nothing to wait
@@ -164,24 +172,18 @@ static void news_note(loop_t *self, int fd) {
             self->sources[i].news = true;
 }
 
-void loop_around_wait(loop_t *self, loop_wait_fn *call, void *hint) {
-    self->around_wait = call;
-    self->around_wait_hint = hint;
-}
-
-static int loop_wait(loop_t *self) {
+static int loop_wait(loop_t *self, int wait_ms) {
     struct epoll_event events[LOOP_EVENTS_MAX];
-    int wait_ms = loop_has_news(self) ? 0 : (int) loop_wait_ms(self);
-    if (self->around_wait)
-        self->around_wait(self->around_wait_hint, true);
     int ready = epoll_wait(self->epoll_fd, events, LOOP_EVENTS_MAX, wait_ms);
-    bool failed = ready < 0 && errno != EINTR;
-    if (self->around_wait)
-        self->around_wait(self->around_wait_hint, false);
-    if (failed)
+    if (ready < 0 && errno != EINTR)
         return DRAX_EIO;
     for (int i = 0; i < ready; i++)
         news_note(self, events[i].data.fd);
+    /* A socket's handler drains its descriptor. */
+    self->level = ready == LOOP_EVENTS_MAX;
+    for (size_t i = 0; i < self->count; i++)
+        self->level |= self->sources[i].news && !self->sources[i].socket &&
+                       self->sources[i].fd != POLLED;
     return 0;
 }
 
@@ -202,14 +204,36 @@ static int loop_dispatch(loop_t *self) {
     return 0;
 }
 
+static int loop_turn(loop_t *self) {
+    int rc = loop_dispatch(self);
+    for (size_t i = 0; rc == 0 && i < self->turn_count; i++)
+        rc = self->turns[i].turn(self->turns[i].hint, clock_now_ms());
+    return rc;
+}
+
 int loop_run(loop_t *self) {
     for (;;) {
-        int rc = loop_wait(self);
+        const uint64_t now_ms = clock_now_ms();
+        int rc =
+            loop_wait(self, loop_has_news(self) ? 0 : (int) (loop_deadline(self, now_ms) - now_ms));
         if (rc == 0)
-            rc = loop_dispatch(self);
-        for (size_t i = 0; rc == 0 && i < self->turn_count; i++)
-            rc = self->turns[i].turn(self->turns[i].hint, clock_now_ms());
+            rc = loop_turn(self);
         if (rc)
             return rc;
     }
+}
+
+int loop_step(loop_t *self, bool looks, uint64_t *due_ms) {
+    int rc = looks ? loop_wait(self, 0) : 0;
+    news_note(self, POLLED);
+    if (rc == 0)
+        rc = loop_turn(self);
+    if (rc == 0 && self->level)
+        rc = loop_wait(self, 0);
+    *due_ms = rc || loop_has_news(self) ? 0 : loop_deadline(self, clock_now_ms());
+    return rc;
+}
+
+int loop_fd(const loop_t *self) {
+    return self->epoll_fd;
 }

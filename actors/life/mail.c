@@ -337,20 +337,13 @@ static uint64_t mail_deadline(const void *hint, uint64_t now_ms) {
 
 /* ---- life ---- */
 
-static void endpoint_local(const mail_options_t *options, actor_t actor, char out[ENDPOINT_BYTES]) {
-    if (options->inproc)
-        endpoint_inproc(out, options->inproc, actor);
-    else
-        endpoint_ipc(out, actor);
-}
-
 static int neighbours_open(mail_t *self) {
     for (actor_t actor = ACTOR_NONE; actor < ACTOR_END; actor++) {
         self->neighbours[actor].last = &self->neighbours[actor].first;
         if (actor < ACTOR_STORAGE || actor == self->options.actor)
             continue;
         char endpoint[ENDPOINT_BYTES];
-        endpoint_local(&self->options, actor, endpoint);
+        endpoint_ipc(endpoint, actor);
         link_outlet_t **outlet = &self->neighbours[actor].outlet;
         int rc = self->queue ? link_outlet_new_queued(outlet, self->options.queues[actor])
                              : link_outlet_new(outlet, self->options.context, LINK_LOCAL, endpoint);
@@ -396,7 +389,7 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
     self->options = *options;
     self->post = (post_t){self, post_local, post_peer, post_peers, post_boot};
     char endpoint[ENDPOINT_BYTES];
-    endpoint_local(options, options->actor, endpoint);
+    endpoint_ipc(endpoint, options->actor);
     int rc = 0;
     if (options->queues)
         self->queue = options->queues[options->actor];
@@ -470,7 +463,7 @@ const post_t *mail_post(mail_t *self) {
 }
 
 int mail_join(mail_t *self, loop_t *loop) {
-    int rc = self->queue ? loop_add_bell(loop, link_queue_fd(self->queue), inbox_read, self)
+    int rc = self->queue ? loop_add_polled(loop, inbox_read, self)
                          : loop_add(loop, link_inbox_socket(self->inbox), -1, inbox_read, self);
     if (rc == 0 && self->peer_inbox)
         rc = loop_add(loop, link_inbox_socket(self->peer_inbox), -1, peer_inbox_read, self);

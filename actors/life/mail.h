@@ -33,9 +33,7 @@ typedef struct mail mail_t;
 typedef struct mail_options {
     void *context; /* ZeroMQ's */
     actor_t actor;
-    const char
-        *inproc; /* name of an embedded node, or NULL: ipc relative to the working directory */
-    link_queue_t *const *queues; /* of each actor, instead of either; or NULL */
+    link_queue_t *const *queues; /* of each actor; NULL: ipc relative to the working directory */
     const char *raft_bind; /* HOST:PORT or ipc://PATH for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
     uint32_t election_ms;  /* the election timeout; 0: the default */

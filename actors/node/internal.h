@@ -1,10 +1,5 @@
-/* internal.h: the inside of a drax_node_t, shared by node.c (the node) and part.c (one
- * actor of it, in a thread).
- *
- * States of a part
- *   MAKING --made--> MADE --stopped, failed--> ENDED
- * A part that is made waits for the others before it begins, so that a node whose port is in use
- * has not touched its home. The node is over when every part has ENDED.
+/* internal.h: the inside of a drax_node_t, shared by node.c (the node) and part.c (its actors,
+ * which actors/life/host/host.h runs).
  */
 #ifndef DRAX_ACTORS_NODE_INTERNAL_H
 #define DRAX_ACTORS_NODE_INTERNAL_H
@@ -12,34 +7,20 @@
 #include <pthread.h>
 
 #include "actors/life/direct.h"
-#include "actors/life/life.h"
+#include "actors/life/host/host.h"
+#include "actors/life/host/lines.h"
+#include "actors/node/log_relay.h"
 #include "actors/node/options.h"
 #include "actors/node/ports.h"
 #include "actors/node/sigterm.h"
 #include "broker/base/clock.h"
 
-#define NODE_PARTS 3
-#define NODE_GATEWAY (NODE_PARTS - 1) /* its index among the parts */
-#define NODE_LOCKS (NODE_PARTS + 1)
-/* The name of a node among the inproc endpoints of its own context. */
-#define NODE_INPROC "node"
+#define NODE_LOCKS (HOSTED_COUNT + 1)
+/* Where its clients connect, within its own context. Their calls take a line instead (lines.h), so
+ * that socket only tells them of the node's end. */
+#define NODE_INPROC "inproc://drax-node-clients"
 /* A stop in good order may take so long; then the actors end where they are. */
 #define NODE_STOP_MS 4500u
-
-typedef enum { PART_MAKING, PART_MADE, PART_ENDED } part_state_t;
-
-typedef struct part {
-    drax_node_t *node;
-    actor_t actor;
-    log_t log;
-    life_t *life; /* its thread's own */
-    bool has_thread;
-    pthread_t thread;
-    int stop_fd;        /* eventfd */
-    part_state_t state; /* under the node's lock, like the next two */
-    bool ready;
-    bool told; /* to stop */
-} part_t;
 
 /* The wait of a fleet's first start. Any number of threads may poll it. */
 typedef struct first_start {
@@ -55,8 +36,8 @@ struct drax_node {
     bool unbound;
     bool shared; /* started by a standby */
     ports_t ports;
-    drax_node_log_fn *log; /* NULL: none */
-    void *log_hint;
+    log_relay_t relay;
+    log_t logs[HOSTED_COUNT];
     drax_node_ended_fn *ended; /* NULL: none */
     void *ended_hint;
     void *context;
@@ -66,23 +47,23 @@ struct drax_node {
     int notice; /* notice.h; -1: none */
     stats_t stats;
     direct_t direct;
+    lines_t *lines;
+    host_t *host; /* NULL only within a start that fails */
     pthread_mutex_t secret_lock; /* its clients take it under their own lock */
     connect_keys_t secret; /* with which they call the members, if this is a client instance */
     first_start_t first_start;
     sigterm_entry_t sigterm;
-    _Atomic bool hurried;     /* its stop does not wait for a replacement */
-    _Atomic uint64_t stop_ms; /* when the parts are forced to end; 0 until the stop begins */
-    part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
+    _Atomic bool hurried; /* its stop, which may not have begun, skips the stop-wait */
 
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
     size_t references; /* the host's, waits', clients' */
     bool started;
     _Atomic bool disk_failed; /* as the storage actor has found; also read without the lock */
-    bool lingers; /* the gateway is stopping, but serves (life_linger); then comes `stopping` */
-    bool stopping;
-    bool forced; /* to end without good order */
-    int error;   /* DRAX_ERR_…, of the first failure */
+    int64_t pulse;            /* notice.h */
+    uint64_t stop_ms;         /* when the stop is forced; 0 until it begins */
+    bool over;                /* all actors have ended, and the home is free */
+    int error;                /* DRAX_ERR_…, of the first failure */
     char detail[DRAX_NODE_DETAIL_BYTES];
     char obstacle[DRAX_NODE_DETAIL_BYTES]; /* why the node has not joined yet, or "" */
 };
@@ -92,10 +73,17 @@ static inline bool node_counts_closed_time(const drax_node_t *self) {
     return self->unbound && !self->ports.route;
 }
 
-/* With the lock held: whether storage is still removing the keys that have expired meanwhile. */
+/* Whether storage is still removing the keys that have expired meanwhile. */
 static inline bool node_starting(const drax_node_t *self) {
-    const part_t *storage = &self->parts[0];
-    return node_counts_closed_time(self) && !storage->ready && storage->state != PART_ENDED;
+    return node_counts_closed_time(self) && !host_was_ready(self->host, HOSTED_STORAGE) &&
+           host_phase(self->host, HOSTED_STORAGE) != LIFE_ENDED;
+}
+
+/* Whether the program has stopped the node. A gateway that lingers still serves. */
+static inline bool node_stopping(const drax_node_t *self) {
+    const host_stop_t level = host_stop_level(self->host);
+    return level > STOP_LINGERING ||
+           (level == STOP_LINGERING && host_phase(self->host, HOSTED_GATEWAY) == LIFE_ENDED);
 }
 
 /* What a standby gives to the node that it starts. */
@@ -141,21 +129,13 @@ int first_start_wait(first_start_poll_fn *poll_once, void *hint, char *detail, s
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);
 
-/* Waits until every part has been ready once. Fails like drax_node_ready_wait. */
+/* Waits until every actor has been ready once. Fails like drax_node_ready_wait. */
 int node_started_wait(drax_node_t *self, uint64_t timeout_ms);
 
-/* With the lock held: records the first failure and ends all parts. */
-void node_fail(drax_node_t *self, int error, const char *detail);
-/* With the lock held: while stopping, tells the next part that is to stop; after a failure, all. */
-void node_stop_next(drax_node_t *self);
-/* With the lock held. */
-bool node_over(const drax_node_t *self);
 /* When a timeout that the host has given ends. UINT64_MAX does not overflow. */
 uint64_t deadline_after(uint64_t timeout_ms);
-/* When the last part has ended: gives the home up and ends what clients wait for. */
-void node_close(drax_node_t *self);
 
-/* The thread of a part. */
-void *part_main(void *part);
+/* Creates `host`, and returns as host_new does. */
+int parts_new(drax_node_t *self);
 
 #endif

@@ -1,14 +1,11 @@
 /* node.c: a node as threads of a host program.
  *
- * Owns: the locks on the home, the ZeroMQ context, the threads. Each part knows its actor alone;
- * what they share is under the lock.
+ * Owns: the locks on the home, the ZeroMQ context, and the host of the actors.
  *
  * Invariants
  *  1. Nothing is told to the host with the lock held.
  *  2. The context lives as long as anybody has a reference: the host until drax_node_stop, every
- *     wait, every client. It is shut down, which ends the clients' calls, when the last part ends.
- *  3. Stopping goes gateway, raft, storage, each when the one before it has ended; after a failure
- *     all at once, as there may be nobody left to wait for.
+ *     wait, every client. It is shut down, which ends the clients' calls, when the last actor ends.
  */
 #include <assert.h>
 #include <errno.h>
@@ -16,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -44,7 +40,6 @@
 static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                     char *detail, size_t detail_size);
 static int node_claim(drax_node_t *self, char *detail, size_t detail_size);
-static void threads_start(drax_node_t *self);
 static void threads_join(drax_node_t *self);
 static void node_unref(void *node);
 
@@ -55,12 +50,7 @@ static bool sigterm_leave(void *node, uint64_t timeout_ms) {
 }
 
 bool drax_node_starting(drax_node_t *self) {
-    if (self->process != getpid())
-        return false;
-    pthread_mutex_lock(&self->lock);
-    const bool starting = node_starting(self);
-    pthread_mutex_unlock(&self->lock);
-    return starting;
+    return self->process == getpid() && node_starting(self);
 }
 
 /* Only a shared node cannot do without its notice. */
@@ -71,22 +61,26 @@ static int notice_error(const drax_node_t *self, int cause, char *detail, size_t
                                      self->settings.home));
 }
 
-/* Starts the threads, and waits until each part has been made or has failed. If `wait`, it also
+/* Starts the threads, and waits until each actor has been made or has failed. If `wait`, it also
  * waits until the expired keys are gone. */
 static int parts_start(drax_node_t *self, bool wait, char *detail, size_t detail_size) {
     int error =
         notice_error(self, notice_open(&self->notice, self->settings.home), detail, detail_size);
     if (error)
         return error;
-    threads_start(self);
+    self->over = false;
+    if (!scheduler_start(host_scheduler(self->host))) {
+        self->over = true;
+        snprintf(detail, detail_size, "cannot create a thread");
+        return DRAX_ERR_SYSTEM;
+    }
     pthread_mutex_lock(&self->lock);
-    for (size_t i = 0; i < NODE_PARTS; i++)
-        while (self->parts[i].state == PART_MAKING)
-            pthread_cond_wait(&self->changed, &self->lock);
+    while (!host_has_reached(self->host, LIFE_MADE))
+        pthread_cond_wait(&self->changed, &self->lock);
     error = self->error;
     snprintf(detail, detail_size, "%s", self->detail);
     if (node_starting(self)) /* before the notice is live, or it would show a node that serves */
-        notice_pulse_set(self->notice, 1);
+        notice_pulse_set(self->notice, ++self->pulse);
     if (error == 0)
         error = notice_error(self, notice_publish(self->notice, &self->settings, self->unbound),
                              detail, detail_size);
@@ -133,17 +127,11 @@ uint64_t deadline_after(uint64_t timeout_ms) {
 }
 
 static bool node_ready(const drax_node_t *self) {
-    bool ready = true;
-    for (size_t i = 0; i < NODE_PARTS; i++)
-        ready = ready && self->parts[i].ready;
-    return ready;
+    return host_was_ready(self->host, HOSTED_COUNT);
 }
 
-bool node_over(const drax_node_t *self) {
-    bool over = true;
-    for (size_t i = 0; i < NODE_PARTS; i++)
-        over = over && self->parts[i].state == PART_ENDED;
-    return over;
+static bool node_over(const drax_node_t *self) {
+    return self->over;
 }
 
 /* Waits until `reached`, until the node is over or being stopped, or until the time is up. */
@@ -156,12 +144,12 @@ static int node_wait(drax_node_t *self, bool (*reached)(const drax_node_t *), ui
         return DRAX_ERR_CLOSED;
     pthread_mutex_lock(&self->lock);
     self->references++;
-    while (!reached(self) && !node_over(self) && !self->stopping && in_time)
+    while (!reached(self) && !node_over(self) && !node_stopping(self) && in_time)
         in_time = condition_wait(&self->changed, &self->lock, deadline_ms);
-    int error = self->stopping    ? DRAX_ERR_CLOSED
-                : node_over(self) ? self->error
-                : !reached(self)  ? DRAX_ERR_TIMEOUT
-                                  : 0;
+    int error = node_stopping(self) ? DRAX_ERR_CLOSED
+                : node_over(self)   ? self->error
+                : !reached(self)    ? DRAX_ERR_TIMEOUT
+                                    : 0;
     if (detail_size > 0)
         snprintf(detail, detail_size, "%s", error == self->error ? self->detail : "");
     pthread_mutex_unlock(&self->lock);
@@ -182,8 +170,8 @@ void drax_node_hurry(drax_node_t *self) {
     if (self->process != getpid() || self->hurried)
         return;
     self->hurried = true;
-    if (self->stop_ms)
-        (void) eventfd_write(self->parts[NODE_GATEWAY].stop_fd, 1);
+    if (host_stop_level(self->host) != STOP_NONE)
+        host_stop(self->host, STOP_HURRIED);
 }
 
 /* With the lock held. */
@@ -191,9 +179,9 @@ static void stop_begin(drax_node_t *self) {
     const uint64_t stay_ms = self->hurried || self->error ? 0 : self->settings.stop_wait_ms;
     self->stop_ms =
         deadline_after(NODE_STOP_MS + (self->settings.voters ? RAFT_LEAVE_MS : 0) + stay_ms);
-    self->lingers = stay_ms && sigterm_arrived();
-    self->stopping = !self->lingers;
-    node_stop_next(self);
+    host_stop(self->host, stay_ms && sigterm_arrived() ? STOP_LINGERING : STOP_ORDERLY);
+    if (self->hurried) /* after the stop has begun, so that no drax_node_hurry is missed */
+        host_stop(self->host, STOP_HURRIED);
     pthread_cond_broadcast(&self->changed);
 }
 
@@ -202,17 +190,14 @@ bool drax_node_leave(drax_node_t *self, uint64_t timeout_ms) {
         return true;
     const uint64_t deadline_ms = deadline_after(timeout_ms);
     pthread_mutex_lock(&self->lock);
-    if (!self->stop_ms)
+    if (!self->stop_ms && self->host)
         stop_begin(self);
     bool in_time = true;
     while (!node_over(self) && in_time)
         in_time = condition_wait(&self->changed, &self->lock, MIN_OF(deadline_ms, self->stop_ms));
-    if (!node_over(self) && !self->forced && clock_now_ms() >= self->stop_ms) {
-        self->forced = true;
-        for (size_t i = 0; i < NODE_PARTS; i++)
-            (void) eventfd_write(self->parts[i].stop_fd, 1);
-    }
-    const bool done = node_over(self) || self->forced;
+    const bool done = node_over(self) || clock_now_ms() >= self->stop_ms;
+    if (done && !node_over(self))
+        host_stop(self->host, STOP_FORCED);
     pthread_mutex_unlock(&self->lock);
     return done;
 }
@@ -242,6 +227,24 @@ static bool secret_hook(void *node, connect_keys_t *out) {
     return out->server_count;
 }
 
+static line_t *open_hook(void *node, int wake_fd) {
+    return line_open(((drax_node_t *) node)->lines, wake_fd);
+}
+
+static void flush_hook(void *node, uint64_t line, effort_t effort) {
+    lines_flush(host_scheduler(((drax_node_t *) node)->host), line, effort);
+}
+
+static const embedded_hooks_t hooks = {.get = direct_hook,
+                                       .secret = secret_hook,
+                                       .open = open_hook,
+                                       .close = line_close,
+                                       .id = line_id,
+                                       .send = line_send,
+                                       .flush = flush_hook,
+                                       .is_readable = line_is_readable,
+                                       .receive = line_receive};
+
 /* Wipes `keys`. Only a fleet has client instances, whose calls need the secret. */
 static void secret_take(drax_node_t *self, keys_t *keys) {
     if (self->settings.voters && keys->server.count) {
@@ -259,14 +262,12 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
     pthread_mutex_lock(&self->lock);
     self->references++;
     pthread_mutex_unlock(&self->lock);
-    char endpoint[ENDPOINT_BYTES];
-    life_clients_endpoint(endpoint, sizeof endpoint, NODE_INPROC);
-    int error = drax_new_in(out, self->context, endpoint, node_unref, self);
+    int error = drax_new_in(out, self->context, NODE_INPROC, node_unref, self);
     if (error) {
         node_unref(self);
         return error;
     }
-    drax_private_direct_set(*out, direct_hook, secret_hook);
+    drax_private_direct_set(*out, &hooks);
     if (self->ports.route)
         drax_route_set(*out, ports_client_route, &self->ports);
     return 0;
@@ -292,12 +293,9 @@ int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
     if (!self->settings.key[0] || keys_load(&keys, self->settings.key, detail, detail_size))
         return DRAX_ERR_USAGE;
     secret_take(self, &keys);
-    for (size_t i = 0; i < NODE_PARTS; i++) /* who was not told to stop reads its keys */
-        (void) eventfd_write(self->parts[i].stop_fd, 1);
+    host_keys_reload(self->host);
     return 0;
 }
-
-/* ---- stopping ---- */
 
 int node_error(int rc) {
     switch (rc) {
@@ -325,47 +323,7 @@ int node_error(int rc) {
     }
 }
 
-void node_fail(drax_node_t *self, int error, const char *detail) {
-    if (self->error)
-        return;
-    self->error = error;
-    snprintf(self->detail, sizeof self->detail, "%s", detail);
-    node_stop_next(self);
-}
-
-void node_stop_next(drax_node_t *self) {
-    if (!self->stop_ms && !self->error)
-        return;
-    for (size_t i = NODE_PARTS; i-- > 0;) {
-        part_t *part = &self->parts[i];
-        if (part->state == PART_ENDED)
-            continue;
-        if (!part->told || self->error)             /* a failure ends the stop-wait */
-            (void) eventfd_write(part->stop_fd, 1); /* far from its limit, so it cannot fail */
-        part->told = true;
-        if (!self->error)
-            return;
-    }
-}
-
-void node_close(drax_node_t *self) {
-    notice_close(&self->notice, self->disk_failed ? self->detail : NULL);
-    for (size_t i = 0; i < NODE_LOCKS; i++)
-        home_unlock(&self->locks[i]);
-    (void) zmq_ctx_shutdown(self->context);
-}
-
 /* ---- making and ending ---- */
-
-static void log_pass(void *hint, log_level_t level, const char *actor, const char *text) {
-    const drax_node_t *self = hint;
-    if (self->log)
-        self->log(self->log_hint, (drax_log_level_t) level, actor, text);
-}
-
-_Static_assert((int) LOG_LEVEL_ERROR == (int) DRAX_LOG_ERROR &&
-                   (int) LOG_LEVEL_DEBUG == (int) DRAX_LOG_DEBUG,
-               "levels are passed on by number");
 
 /* An embedded node cannot have --etcd, so `doctor` must not advise it to be like the others. */
 static void setting_add(void *stats, const char *name, const char *value) {
@@ -373,10 +331,9 @@ static void setting_add(void *stats, const char *name, const char *value) {
         stats_setting_add(stats, name, value);
 }
 
-/* A node with one reference, whose parts count as ended until their threads start. */
+/* A node with one reference, which counts as over until its threads start. */
 static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                     char *detail, size_t detail_size) {
-    static const actor_t actors[NODE_PARTS] = {ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
     *out = NULL;
     drax_node_t *self = calloc(1, sizeof *self);
     if (!self)
@@ -396,8 +353,8 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
                             .lock = PTHREAD_MUTEX_INITIALIZER,
                             .folder = -1};
     self->secret_lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
-    self->log = options->log;
-    self->log_hint = options->log_hint;
+    log_relay_open(&self->relay, options->log, options->log_hint);
+    self->over = true;
     self->ended = options->ended;
     self->ended_hint = options->ended_hint;
     self->notice = -1;
@@ -413,14 +370,11 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
     self->first_start = first_start_begin(&self->settings);
     settings_common(&self->settings, setting_add, &self->stats);
     self->stats.portless = self->unbound || self->ports.route;
-    for (size_t i = 0; i < NODE_PARTS; i++) {
-        self->parts[i] =
-            (part_t){.node = self, .actor = actors[i], .state = PART_ENDED, .stop_fd = -1};
-        self->parts[i].log = (log_t){.level = (log_level_t) self->settings.log_level,
-                                     .actor = actor_name(actors[i]),
-                                     .sink = log_pass,
-                                     .hint = self};
-    }
+    for (size_t i = 0; i < HOSTED_COUNT; i++)
+        self->logs[i] = (log_t){.level = (log_level_t) self->settings.log_level,
+                                .actor = actor_name(HOSTED_ACTORS[i]),
+                                .sink = log_relay_sink,
+                                .hint = &self->relay};
     *out = self;
     return 0;
 }
@@ -430,7 +384,7 @@ static bool context_start(drax_node_t *self) {
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    self->context = life_context_new(true);
+    self->context = life_context_new(!node_counts_closed_time(self));
     bool started = self->context && zap_new(&self->zap, self->context) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return started;
@@ -457,6 +411,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     static const char *const names[NODE_LOCKS] = {"lock", STORAGE_LOCK, "run/raft.lock",
                                                   "run/gateway.lock"};
     const char *home = self->settings.home;
+    const log_t *log = &self->logs[HOSTED_STORAGE];
     if (strlen(home) > LIMIT_HOME_BYTES) {
         snprintf(detail, detail_size, "home is longer than %u bytes as an absolute path",
                  LIMIT_HOME_BYTES);
@@ -484,7 +439,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     if (rc == 0) {
         const start_facts_t facts = start_facts(&self->settings);
         keys_t keys = {};
-        rc = home_prepare(&self->settings, &facts, &self->parts[0].log, &keys, detail, detail_size);
+        rc = home_prepare(&self->settings, &facts, log, &keys, detail, detail_size);
         secret_take(self, &keys);
     }
     if (rc == 0 && self->ports.route)
@@ -493,42 +448,22 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         return node_error(rc);
     const layout_t layout = settings_layout(&self->settings);
     if (!has_run) /* only once, because a short program opens its store at each run */
-        owner_warn(&layout, &self->parts[0].log);
+        owner_warn(&layout, log);
     /* The host may have taken descriptors during the wait for the locks. */
-    bool made = life_descriptors_left(CONTEXT_DESCRIPTORS) && context_start(self);
-    for (size_t i = 0; i < NODE_PARTS; i++) {
-        self->parts[i].stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-        made = made && self->parts[i].stop_fd >= 0;
-    }
-    return made ? 0 : DRAX_ERR_SYSTEM;
-}
-
-static void threads_start(drax_node_t *self) {
-    pthread_mutex_lock(&self->lock);
-    for (size_t i = 0; i < NODE_PARTS; i++)
-        self->parts[i].state = PART_MAKING;
-    for (size_t i = 0; i < NODE_PARTS; i++) {
-        part_t *part = &self->parts[i];
-        part->has_thread = thread_start(&part->thread, part_main, part);
-        if (!part->has_thread) {
-            part->state = PART_ENDED;
-            node_fail(self, DRAX_ERR_SYSTEM, "cannot create a thread");
-        }
-    }
-    pthread_mutex_unlock(&self->lock);
+    if (!life_descriptors_left(CONTEXT_DESCRIPTORS) || !context_start(self))
+        return DRAX_ERR_SYSTEM;
+    rc = lines_new(&self->lines);
+    return node_error(rc ? rc : parts_new(self));
 }
 
 static void threads_join(drax_node_t *self) {
-    for (size_t i = 0; i < NODE_PARTS; i++) {
-        if (self->parts[i].has_thread)
-            pthread_join(self->parts[i].thread, NULL);
-        if (self->parts[i].stop_fd >= 0)
-            close(self->parts[i].stop_fd);
-        self->parts[i].stop_fd = -1;
-    }
+    if (self->host)
+        scheduler_join(host_scheduler(self->host));
+    log_relay_flush(&self->relay);
+    log_relay_close(&self->relay);
     home_anchor_close(&self->anchor);
     notice_close(&self->notice, NULL);
-    for (size_t i = 0; i < NODE_LOCKS; i++) /* where no part was there to do it */
+    for (size_t i = 0; i < NODE_LOCKS; i++) /* where no actor was there to do it */
         home_unlock(&self->locks[i]);
 }
 
@@ -544,6 +479,8 @@ static void node_unref(void *node) {
     while (self->context && zmq_ctx_term(self->context) != 0 && errno == EINTR)
         ;
     zap_destroy(&self->zap);
+    host_destroy(&self->host);
+    lines_destroy(&self->lines);
     parent_only_prune();
     direct_close(&self->direct);
     explicit_bzero(&self->secret, sizeof self->secret);

@@ -1,157 +1,110 @@
+/* part.c: gives the three actors of an embedded node to their host, and takes what it reports. */
 #include <stdio.h>
-#include <sys/eventfd.h>
 
 #include "actors/node/internal.h"
 #include "actors/node/notice.h"
-#include "broker/base/clock.h"
 #include "broker/config/memory_limit.h"
 #include "broker/error.h"
-#include "broker/thread.h"
+#include "store/home/claim.h"
 
-static int stop_read(void *hint, uint64_t now_ms) {
-    part_t *self = hint;
-    eventfd_t count;
-    (void) eventfd_read(self->stop_fd, &count);
-    pthread_mutex_lock(&self->node->lock);
-    bool forced = self->node->forced, stops = forced || self->told;
-    const bool hurried = self->node->hurried || self->node->error;
-    const bool lingers = self->node->lingers && self->actor == ACTOR_GATEWAY;
-    pthread_mutex_unlock(&self->node->lock);
-    if (stops && lingers && !hurried)
-        life_linger(self->life, now_ms);
-    else if (stops)
-        life_stop(self->life, hurried, now_ms);
-    else
-        life_keys_reload(self->life);
-    return forced ? LOOP_DONE : 0;
+/* With the lock held: gives the home up, and ends what the clients wait for. */
+static void node_close(drax_node_t *self) {
+    self->over = true;
+    notice_close(&self->notice, self->disk_failed ? self->detail : NULL);
+    for (size_t i = 0; i < NODE_LOCKS; i++)
+        home_unlock(&self->locks[i]);
+    (void) zmq_ctx_shutdown(self->context);
 }
 
-static void part_ready(void *hint) {
-    part_t *self = hint;
-    pthread_mutex_lock(&self->node->lock);
-    self->ready = true;
-    if (self->actor == ACTOR_RAFT)
-        self->node->obstacle[0] = '\0';
-    pthread_cond_broadcast(&self->node->changed);
-    pthread_mutex_unlock(&self->node->lock);
+/* After the last actor's end, a node that had started tells the program. */
+static void part_changed(void *hint) {
+    drax_node_t *self = hint;
+    pthread_mutex_lock(&self->lock);
+    for (size_t i = 0; i < HOSTED_COUNT; i++)
+        if (host_phase(self->host, i) == LIFE_ENDED)
+            metric_set(&self->stats.actors[HOSTED_ACTORS[i]].running, 0);
+    if (host_was_ready(self->host, HOSTED_RAFT))
+        self->obstacle[0] = '\0';
+    if (host_was_ready(self->host, HOSTED_STORAGE) && !self->over)
+        notice_pulse_set(self->notice, NOTICE_SERVING);
+    const bool ends = !self->over && host_has_reached(self->host, LIFE_ENDED);
+    if (ends)
+        node_close(self);
+    const bool tells = ends && self->started && !node_stopping(self) && self->ended;
+    pthread_cond_broadcast(&self->changed);
+    pthread_mutex_unlock(&self->lock);
+    if (!tells)
+        return;
+    log_relay_flush(&self->relay);
+    self->ended(self->ended_hint, self->error, self->detail);
+}
+
+static void part_failed(void *hint, size_t actor, int rc, bool ran, const char *why) {
+    drax_node_t *self = hint;
+    const int error = node_error(rc);
+    pthread_mutex_lock(&self->lock);
+    const bool hindered = actor == HOSTED_RAFT && error == DRAX_ERR_USAGE && self->obstacle[0];
+    if (actor == HOSTED_STORAGE && error == DRAX_ERR_STORAGE)
+        self->disk_failed = true;
+    if (!self->error) {
+        self->error = error;
+        snprintf(self->detail, sizeof self->detail, "%s: %s%.4500s",
+                 actor_name(HOSTED_ACTORS[actor]), ran && !hindered ? "cannot go on: " : "",
+                 hindered ? self->obstacle : why);
+    }
+    pthread_mutex_unlock(&self->lock);
 }
 
 static void part_hindered(void *hint, const char *obstacle) {
-    drax_node_t *node = ((part_t *) hint)->node;
-    pthread_mutex_lock(&node->lock);
-    snprintf(node->obstacle, sizeof node->obstacle, "%s", obstacle);
-    pthread_mutex_unlock(&node->lock);
+    drax_node_t *self = hint;
+    pthread_mutex_lock(&self->lock);
+    snprintf(self->obstacle, sizeof self->obstacle, "%s", obstacle);
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* While storage removes the keys that have expired (closed_time.h), this shows other processes that
+ * the node is alive (notice.h). */
+static uint64_t pulse_set(void *hint, uint64_t now_ms) {
+    drax_node_t *self = hint;
+    pthread_mutex_lock(&self->lock);
+    if (self->started && node_starting(self))
+        notice_pulse_set(self->notice, ++self->pulse);
+    pthread_mutex_unlock(&self->lock);
+    return now_ms + NOTICE_PULSE_MS;
 }
 
 /* Without the setting, only storage follows the container's limit, of which half is left to the
- * host. The other actors would refuse requests to stay within a share. */
-static uint64_t part_memory_bytes(const part_t *self) {
-    if (self->node->settings.memory_bytes)
-        return memory_share(self->actor, self->node->settings.memory_bytes);
-    return self->actor == ACTOR_STORAGE ? memory_share(self->actor, memory_group_limit("") / 2) : 0;
+ * program. The other actors would refuse requests to stay within a share. */
+static uint64_t part_memory_bytes(const drax_node_t *self, actor_t actor) {
+    if (self->settings.memory_bytes)
+        return memory_share(actor, self->settings.memory_bytes);
+    return actor == ACTOR_STORAGE ? memory_share(actor, memory_group_limit("") / 2) : 0;
 }
 
-static int part_make(part_t *self, char *detail, size_t detail_size) {
-    drax_node_t *node = self->node;
-    life_options_t options = {.actor = self->actor,
-                              .settings = &node->settings,
-                              .log = &self->log,
-                              .stats = &node->stats,
-                              .context = node->context,
-                              .zap = node->zap,
-                              .home = node->settings.home,
-                              .anchor = &node->anchor,
-                              .inproc = NODE_INPROC,
-                              .direct = &node->direct,
-                              .unbound = node->unbound,
-                              .closed_time_runs = node_counts_closed_time(node),
-                              .local_required = node->shared,
-                              .memory_bytes = part_memory_bytes(self),
-                              .memory_advisory = !node->settings.memory_bytes,
-                              .transport = node->ports.route ? &node->ports.transport : NULL,
-                              .ready = part_ready,
+int parts_new(drax_node_t *self) {
+    host_options_t options = {.changed = part_changed,
+                              .failed = part_failed,
                               .hindered = part_hindered,
+                              .gateway_waits = pulse_set,
                               .hint = self};
-    int rc = life_new(&self->life, &options, detail, detail_size);
-    return rc ? rc : loop_add(life_loop(self->life), NULL, self->stop_fd, stop_read, self);
-}
-
-static void part_fail(part_t *self, int rc, const char *what) {
-    char detail[DRAX_NODE_DETAIL_BYTES];
-    snprintf(detail, sizeof detail, "%s: %.4500s", actor_name(self->actor), what);
-    if (self->actor == ACTOR_STORAGE && node_error(rc) == DRAX_ERR_STORAGE)
-        self->node->disk_failed = true;
-    node_fail(self->node, node_error(rc), detail);
-}
-
-/* Whether all parts could be made. */
-static bool parts_made(part_t *self) {
-    drax_node_t *node = self->node;
-    pthread_mutex_lock(&node->lock);
-    self->state = PART_MADE;
-    pthread_cond_broadcast(&node->changed);
-    for (size_t i = 0; i < NODE_PARTS; i++)
-        while (node->parts[i].state == PART_MAKING)
-            pthread_cond_wait(&node->changed, &node->lock);
-    bool made = node->error == 0;
-    pthread_mutex_unlock(&node->lock);
-    return made;
-}
-
-/* The gateway must not serve keys that have expired while the store was closed, so it waits for
- * storage (closed_time.h). Meanwhile, calls wait in its sockets, and it shows other processes that
- * the node is alive (notice.h). False: the node is stopping. */
-static bool storage_await(part_t *self) {
-    drax_node_t *node = self->node;
-    const part_t *storage = &node->parts[0];
-    pthread_mutex_lock(&node->lock);
-    for (int64_t pulse = 1; !storage->ready && !self->told; pulse++) {
-        if (node->started && node_starting(node))
-            notice_pulse_set(node->notice, pulse);
-        (void) condition_wait(&node->changed, &node->lock, clock_now_ms() + NOTICE_PULSE_MS);
-    }
-    const bool ready = storage->ready;
-    if (ready)
-        notice_pulse_set(node->notice, NOTICE_SERVING);
-    pthread_mutex_unlock(&node->lock);
-    return ready;
-}
-
-/* The last thing that a part does. The last part of a node that had started tells the host. */
-static void part_end(part_t *self, int rc, const char *what) {
-    drax_node_t *node = self->node;
-    metric_set(&node->stats.actors[self->actor].running, 0);
-    pthread_mutex_lock(&node->lock);
-    if (rc)
-        part_fail(self, rc, what);
-    self->state = PART_ENDED;
-    node->stopping = node->stopping || node->lingers;
-    bool over = node_over(node);
-    if (over)
-        node_close(node);
-    else
-        node_stop_next(node);
-    bool tell = over && node->started && !node->stopping && node->ended;
-    pthread_cond_broadcast(&node->changed);
-    pthread_mutex_unlock(&node->lock);
-    if (tell)
-        node->ended(node->ended_hint, node->error, node->detail);
-}
-
-void *part_main(void *hint) {
-    part_t *self = hint;
-    char detail[sizeof self->node->obstacle] = "";
-    int rc = part_make(self, detail, sizeof detail);
-    if (rc == 0 && parts_made(self) && (self->actor != ACTOR_GATEWAY || storage_await(self))) {
-        rc = life_run(self->life);
-        /* Only the raft actor's thread writes the obstacle. */
-        bool hindered = self->actor == ACTOR_RAFT && self->node->obstacle[0];
-        if (rc && node_error(rc) == DRAX_ERR_USAGE && hindered)
-            snprintf(detail, sizeof detail, "%s", self->node->obstacle);
-        else if (rc)
-            snprintf(detail, sizeof detail, "cannot go on: %s", life_failure(self->life, rc));
-    }
-    life_destroy(&self->life);
-    part_end(self, rc, detail[0] ? detail : error_text(rc));
-    return NULL;
+    for (size_t i = 0; i < HOSTED_COUNT; i++)
+        options.lives[i] =
+            (life_options_t){.actor = HOSTED_ACTORS[i],
+                             .settings = &self->settings,
+                             .log = &self->logs[i],
+                             .stats = &self->stats,
+                             .context = self->context,
+                             .zap = self->zap,
+                             .home = self->settings.home,
+                             .anchor = &self->anchor,
+                             .inproc = NODE_INPROC,
+                             .direct = &self->direct,
+                             .lines = self->lines,
+                             .unbound = self->unbound,
+                             .closed_time_runs = node_counts_closed_time(self),
+                             .local_required = self->shared,
+                             .memory_bytes = part_memory_bytes(self, HOSTED_ACTORS[i]),
+                             .memory_advisory = !self->settings.memory_bytes,
+                             .transport = self->ports.route ? &self->ports.transport : NULL};
+    return host_new(&self->host, &options);
 }

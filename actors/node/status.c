@@ -237,7 +237,7 @@ bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters,
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
     pthread_mutex_lock(&self->lock);
     const char *text = self->error ? self->detail : self->obstacle;
-    if (!text[0] && node_starting(self) && !self->stopping)
+    if (!text[0] && node_starting(self) && !node_stopping(self))
         text = "the node is starting, and first removes any keys that have expired meanwhile";
     bool explains = text[0] != '\0';
     snprintf(out, size, "%s", text);
@@ -306,7 +306,7 @@ int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
     if (error != DRAX_ERR_TIMEOUT || (error = drax_node_store(self, &store)) != 0)
         return error;
     const bool hindered = node_obstacle_explain(self, reason, sizeof reason);
-    error = first_start_poll(&self->first_start, &self->settings, &self->parts[NODE_GATEWAY].log,
+    error = first_start_poll(&self->first_start, &self->settings, &self->logs[HOSTED_GATEWAY],
                              store, hindered ? reason : nullptr, detail, detail_size);
     drax_destroy(&store);
     return error;

@@ -65,7 +65,7 @@ typedef struct storage_options {
     uint32_t voters;       /* the setting; 0: this is no fleet */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */
     bool salvage;
-    /* Called now and then within a turn that takes long; may be NULL. */
+    /* Called now and then within a turn that takes long, and before a sync; may be NULL. */
     void (*busy)(void *hint);
     void *hint;
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
@@ -102,6 +102,9 @@ worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);
  * Otherwise it returns false, and `out` is of no use. */
 bool storage_actor_get(storage_actor_t *self, const request_t *get, uint64_t max_revision,
                        uint64_t now_ms, buffer_t *out);
+
+/* Whether its next turn is expected to take no longer than one sync of a quick disk. */
+bool storage_actor_is_quick(const storage_actor_t *self);
 
 extern const actor_ops_t storage_actor_ops;
 

@@ -229,6 +229,14 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms, uint64_t ende
                 (unsigned long long) self->writes.sync_ms);
 }
 
+static bool disk_is_slow(const storage_actor_t *self) {
+    return self->options.slow_disk || self->writes.long_syncs >= STORAGE_LONG_SYNCS;
+}
+
+bool storage_actor_is_quick(const storage_actor_t *self) {
+    return self->phase == STORAGE_SERVING && !disk_is_slow(self);
+}
+
 static void sync_run(worker_job_t *job) {
     storage_actor_t *self = WORKER_JOB_OWNER(job, storage_actor_t, writes.sync.job);
     uint64_t began_us = stats_now_us(self->options.stats);
@@ -272,6 +280,7 @@ static void sync_begin(storage_actor_t *self, bool on_thread) {
     if (on_thread) {
         worker_submit(self->syncer, &sync->job);
     } else {
+        storage_watchdog_feed(&self->options); /* so that its messages do not wait for the disk */
         sync_run(&sync->job);
         sync_done(&sync->job);
     }
@@ -342,8 +351,8 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
     int rc = fs_guard_check(self->options.fs->guard);
     if (rc)
         return rc;
-    bool slow = self->options.slow_disk || self->writes.long_syncs >= STORAGE_LONG_SYNCS;
-    bool on_thread = slow && !self->stopping; /* or new writes could delay the stop for ever */
+    /* Not during a stop, which new writes could otherwise delay for ever. */
+    bool on_thread = disk_is_slow(self) && !self->stopping;
     log_sync_t *sync = &self->writes.sync;
     *sync = (log_sync_t){.job = {.run = sync_run, .done = sync_done},
                          .began_ms = clock_read(self),

@@ -5,9 +5,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/queue.h>
-#include <unistd.h>
 
 #include "broker/error.h"
 
@@ -17,11 +15,10 @@ typedef struct item {
 } item_t;
 
 struct link_queue {
-    int fd;
     pthread_mutex_t lock; /* protects the fields below */
     STAILQ_HEAD(, item) items;
     size_t counts[ACTOR_END]; /* per sender, so that no sender uses up another's space */
-    bool awake;               /* the reader will pop again without a wake-up */
+    _Atomic size_t count;     /* also read without the lock */
 };
 
 int link_queue_push(link_queue_t *self, message_t *message) {
@@ -29,15 +26,13 @@ int link_queue_push(link_queue_t *self, message_t *message) {
     item_t *item = malloc(sizeof *item);
     int rc = item ? 0 : DRAX_ENOMEM;
     pthread_mutex_lock(&self->lock);
-    bool awake = self->awake;
-    assert(awake || STAILQ_EMPTY(&self->items)); /* no message waits without a wake-up */
     if (self->counts[message->actor] == LIMIT_LINK_QUEUE)
         rc = DRAX_EAGAIN;
     if (rc == 0) {
         item->message = *message;
         STAILQ_INSERT_TAIL(&self->items, item, next);
         self->counts[message->actor]++;
-        self->awake = true;
+        self->count++;
     }
     pthread_mutex_unlock(&self->lock);
     if (rc) {
@@ -46,23 +41,19 @@ int link_queue_push(link_queue_t *self, message_t *message) {
         return rc;
     }
     memset(message, 0, sizeof *message);
-    if (!awake)
-        (void) eventfd_write(self->fd, 1); /* its 64-bit counter cannot overflow in practice */
     return 0;
 }
 
 int link_queue_pop(link_queue_t *self, message_t *out) {
+    if (link_queue_is_empty(self))
+        return DRAX_EAGAIN;
     pthread_mutex_lock(&self->lock);
     item_t *item = STAILQ_FIRST(&self->items);
-    self->awake = item != NULL;
-    if (item) {
-        STAILQ_REMOVE_HEAD(&self->items, next);
-        assert(self->counts[item->message.actor] > 0);
-        self->counts[item->message.actor]--;
-    }
+    STAILQ_REMOVE_HEAD(&self->items, next);
+    assert(self->counts[item->message.actor] > 0);
+    self->counts[item->message.actor]--;
+    self->count--;
     pthread_mutex_unlock(&self->lock);
-    if (!item)
-        return DRAX_EAGAIN;
     *out = item->message;
     free(item);
     return 0;
@@ -73,12 +64,7 @@ int link_queue_new(link_queue_t **out) {
     link_queue_t *self = malloc(sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
-    *self = (link_queue_t){.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-                           .lock = PTHREAD_MUTEX_INITIALIZER};
-    if (self->fd < 0) {
-        free(self);
-        return DRAX_EIO;
-    }
+    *self = (link_queue_t){.lock = PTHREAD_MUTEX_INITIALIZER};
     STAILQ_INIT(&self->items);
     *out = self;
     return 0;
@@ -91,11 +77,10 @@ void link_queue_destroy(link_queue_t **self_p) {
         return;
     for (message_t message; link_queue_pop(self, &message) == 0;)
         message_clear(&message);
-    (void) close(self->fd);
     pthread_mutex_destroy(&self->lock);
     free(self);
 }
 
-int link_queue_fd(const link_queue_t *self) {
-    return self->fd;
+bool link_queue_is_empty(const link_queue_t *self) {
+    return self->count == 0;
 }

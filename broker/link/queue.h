@@ -1,10 +1,7 @@
-/* queue.h: a message queue between the threads of one process.
+/* queue.h: a message queue between the actors of one process.
  *
- * Waking the reader costs one system call, compared with about ten for ZeroMQ's inproc transport.
- * Any thread may push, and one thread pops.
- *
- * Invariant: after a pop that found the queue empty, the next push writes to the descriptor. The
- * descriptor is never read, so it must be polled with an edge-triggered epoll.
+ * Any thread may push, and one thread at a time pops. A push wakes nobody, because the thread that
+ * has pushed looks at all queues after its turn (actors/life/host/scheduler.h).
  */
 #ifndef DRAX_BROKER_LINK_QUEUE_H
 #define DRAX_BROKER_LINK_QUEUE_H
@@ -13,10 +10,10 @@
 
 typedef struct link_queue link_queue_t;
 
-/* Returns 0, DRAX_ENOMEM or DRAX_EIO. */
+/* Returns 0 or DRAX_ENOMEM. */
 int link_queue_new(link_queue_t **out);
 void link_queue_destroy(link_queue_t **self);
-int link_queue_fd(const link_queue_t *self);
+bool link_queue_is_empty(const link_queue_t *self);
 
 /* Takes ownership of the message, even on failure. Returns 0, DRAX_ENOMEM, or DRAX_EAGAIN if
  * LIMIT_LINK_QUEUE messages of the same actor are already queued. */

@@ -63,7 +63,9 @@ void drax_destroy(drax_t **self) {
     drax_t *client = *self;
     if (!client)
         return;
-    (void) pthread_mutex_lock(&client->lock);
+    int outer_state;
+    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &outer_state);
+    client_lock(client);
     client->closing = true;
     if (client->inherited)
         parent_forget(client);
@@ -87,6 +89,7 @@ void drax_destroy(drax_t **self) {
     explicit_bzero(&client->discovery.keys, sizeof client->discovery.keys);
     free(client->notifiers.buckets);
     free(client);
+    (void) pthread_setcancelstate(outer_state, NULL);
 }
 
 /* ---- threads of its own ---- */
@@ -141,7 +144,7 @@ static void parent_forget(drax_t *self) {
     self->failover = (failover_t){0};
     self->context = NULL;
     self->released = NULL;
-    self->direct = NULL;
+    self->node = NULL;
     self->own_context = self->inherited = false;
 }
 
@@ -155,8 +158,22 @@ static void child_open(drax_t *self) {
         (void) zmq_ctx_shutdown(self->context); /* its node stayed in the parent */
 }
 
-void client_enter(drax_t *self) {
+/* The thread's own, while it holds a client's lock. It never holds two. */
+static thread_local int cancel_state;
+
+void client_lock(drax_t *self) {
+    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     (void) pthread_mutex_lock(&self->lock);
+}
+
+void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms) {
+    (void) pthread_setcancelstate(cancel_state, NULL);
+    (void) condition_wait(condition, &self->lock, until_ms);
+    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+}
+
+void client_enter(drax_t *self) {
+    client_lock(self);
     if (self->inherited)
         parent_forget(self);
     if (!self->closing && !self->context)
@@ -167,6 +184,7 @@ void client_enter(drax_t *self) {
 
 void client_exit(drax_t *self) {
     (void) pthread_mutex_unlock(&self->lock);
+    (void) pthread_setcancelstate(cancel_state, NULL);
 }
 
 int client_refusal(const drax_t *self) {

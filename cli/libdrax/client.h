@@ -45,6 +45,7 @@ typedef struct call_list {
 
 /* A thread that waits for what the driver does; on its own stack. */
 typedef struct waiter {
+    drax_t *client;
     pthread_cond_t changed;
     const void *what; /* a call, a watch; NULL: whatever has a callback */
     struct waiter *previous, *next;
@@ -190,14 +191,17 @@ struct drax {
                                         */
     char detail[CLIENT_DETAIL_BYTES];  /* of the last call that failed */
     uint64_t detail_thread;            /* whose call that was */
-    direct_hook_fn *_Atomic direct;    /* NULL unless its node is in this process */
-    secret_hook_fn *secret;            /* valid while `direct` is */
+    const embedded_hooks_t *_Atomic node; /* NULL unless its node is in this process */
 };
 
 /* Take and give back the lock. In the child of a fork the first makes the client the child's
- * own. */
+ * own. In between, the thread cannot be cancelled. */
 void client_enter(drax_t *self);
 void client_exit(drax_t *self);
+/* As client_enter, for a client that this process is already using. */
+void client_lock(drax_t *self);
+/* As condition_wait with the lock, but the thread can be cancelled meanwhile. */
+void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms);
 /* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */
 int client_refusal(const drax_t *self);
 /* Starts the first `count` of `threads`, unless they run. DRAX_ERR_SYSTEM, with its detail set. */
@@ -229,6 +233,10 @@ void client_waiters_tell_all(drax_t *self);
 void client_nudge(drax_t *self);
 /* The same, and when nobody drives, takes a turn without waiting. */
 void client_flush(drax_t *self);
+/* For a caller that is about to wait for a call with this deadline. If its node is in this process,
+ * it sends the call and takes the node's turns itself, with the lock free. It must go on with
+ * client_drive_until. */
+void client_node_serve(drax_t *self, uint64_t deadline_ms);
 /* What the client's own threads do, until drax_destroy. */
 void *client_thread_drive(void *client);
 void *client_thread_call_back(void *client);
@@ -277,11 +285,13 @@ int request_spec(const drax_request_t *self, const drax_options_t *options, call
 
 /* ---- router.c ---- */
 
-/* One turn of the driver: takes in what has arrived, sends what is due. When no call got its
- * outcome by that, waits for the network, with the lock free, until `until_ms` at the latest.
+/* One turn of the driver: takes in what has arrived, sends what is due. Returns how long the driver
+ * may then wait for the network: until `until_ms` at the latest, and 0 if a call got its outcome.
  * `look`: this driver has not waited before, so the network is to be looked at first: nothing is
  * sent to a connection that is known to be lost. */
-void router_turn(drax_t *self, uint64_t until_ms, bool look);
+uint64_t router_turn(drax_t *self, uint64_t until_ms, bool look);
+/* Only sends the calls that are due. */
+void router_send(drax_t *self, uint64_t now_ms);
 
 /* Ends a pending call whose deadline has passed, with what is known to be wrong. */
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms);

@@ -86,6 +86,20 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
     return 0;
 }
 
+int connection_line_open(connection_t *self, const embedded_hooks_t *hooks, void *node,
+                         int wake_fd) {
+    self->hooks = hooks;
+    self->hooks_node = node;
+    self->line = hooks->open(node, wake_fd);
+    return self->line ? 0 : DRAX_ENOMEM;
+}
+
+void connection_flush(connection_t *self) {
+    if (self->line_used)
+        self->hooks->flush(self->hooks_node, 0, EFFORT_NONE);
+    self->line_used = false;
+}
+
 void connection_fail(connection_t *self, uint64_t now_ms) {
     sockets_close(self);
     self->failed = true;
@@ -118,6 +132,9 @@ void connection_disown(connection_t *self) {
 }
 
 static void sockets_close(connection_t *self) {
+    if (self->line)
+        self->hooks->close(self->line);
+    self->line = NULL;
     if (self->handshake.greeting.open)
         (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, self->handshake.greeting.fd, NULL);
     handshake_end(&self->handshake);
@@ -148,6 +165,8 @@ static bool socket_readable(void *socket) {
 bool connection_readable(connection_t *self) {
     if (self->state == CONNECTION_IDLE)
         return false;
+    if (self->line && self->hooks->is_readable(self->line))
+        return true;
     if (self->socket_used && !self->socket_news)
         self->socket_news = socket_readable(self->socket);
     self->socket_used = false;
@@ -216,6 +235,10 @@ void connection_admit(connection_t *self) {
 }
 
 int connection_send(connection_t *self, slice_t bytes) {
+    if (self->line) {
+        self->line_used = true;
+        return self->hooks->send(self->line, bytes.data, bytes.size) ? 0 : DRAX_EAGAIN;
+    }
     int rc;
     self->socket_used = true;
     do
@@ -225,6 +248,8 @@ int connection_send(connection_t *self, slice_t bytes) {
 }
 
 bool connection_receive(connection_t *self, zmq_msg_t *out) {
+    if (self->line && self->hooks->receive(self->line, out))
+        return true;
     if (!self->socket_news)
         return false;
     (void) zmq_msg_init(out); /* cannot fail */

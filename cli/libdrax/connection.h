@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <zmq.h>
 
+#include "broker/direct_hook.h"
 #include "broker/keys/handshake.h"
 #include "broker/limits.h"
 #include "broker/lookup.h"
@@ -58,6 +59,12 @@ typedef struct connection {
     bool promising;      /* and the next one may succeed at once */
     connection_state_t state;
     void *socket, *monitor; /* NULL when IDLE; no monitor for inproc */
+    /* To a node in this process, a line carries the messages, and `socket` only tells of that
+     * node's end. */
+    line_t *line;
+    const embedded_hooks_t *hooks;
+    void *hooks_node;
+    bool line_used; /* since it was flushed */
     /* NULL, or what is to tell the number of a host name. One that has not ended when the
      * connection is given up stays for the next attempt. */
     lookup_t *lookup;
@@ -98,6 +105,11 @@ bool connection_readable(connection_t *self);
  * socket to be had, or ZeroMQ refuses the address; DRAX_EAGAIN: the program's route does not reach
  * it; DRAX_ENOTFOUND: the context was shut down; still IDLE. */
 int connection_open(connection_t *self, void *context, int network_fd, uint64_t now_ms);
+
+/* For an open connection to a node in this process; see embedded_hooks_t. DRAX_ENOMEM. */
+int connection_line_open(connection_t *self, const embedded_hooks_t *hooks, void *node, int wake_fd);
+/* Makes that node look at what was sent. It does nothing for other connections. */
+void connection_flush(connection_t *self);
 
 /* To IDLE, not to be opened again before a pause that grows with each failure in a row. */
 void connection_fail(connection_t *self, uint64_t now_ms);

@@ -10,12 +10,16 @@
  * saves waking two threads. Unless drax_thread_start has asked for more, the thread wakes only for
  * the renewal of leases.
  *
+ * A caller whose node is in this process first takes that node's turns (client_node_serve). It is
+ * not the driver meanwhile, so that a sync that hangs holds up no other thread.
+ *
  * Invariants
  *  1. Callbacks run with the lock free, from drax_poll, drax_process, drax_destroy and the thread
  *     that was started for them alone.
  *  2. A write is never more than CLIENT_WRITES_AHEAD after the oldest write without an outcome, so
  * the server still knows the answer of each write that may be sent again.
  *  3. While anybody waits, there is a driver, or the first of them has been woken to become it.
+ *  4. A thread can be cancelled only before a call and in a wait, which then gives up its part.
  */
 #include <assert.h>
 #include <time.h>
@@ -115,6 +119,7 @@ static uint64_t unhurried_ms(const drax_t *self, const call_spec_t *spec) {
 int client_call(drax_t *self, const call_spec_t *spec, drax_result_t **out) {
     if (out)
         *out = NULL;
+    pthread_testcancel(); /* because the call may need no wait */
     uint64_t deadline_ms = client_deadline(options_timeout_ms(spec->options, self->timeout_ms));
     client_enter(self);
     call_t *call;
@@ -129,11 +134,31 @@ int client_call(drax_t *self, const call_spec_t *spec, drax_result_t **out) {
     return error;
 }
 
+typedef struct awaited {
+    drax_t *client;
+    call_t *call;
+} awaited_t;
+
+/* The call goes on without its caller. */
+static void caller_cancelled(void *hint) {
+    awaited_t *self = hint;
+    client_lock(self->client);
+    if (self->call->state == CALL_DONE)
+        call_destroy(&self->call);
+    else
+        self->call->settled = client_call_discard;
+    client_exit(self->client);
+}
+
 int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
     int error;
+    awaited_t awaited = {self, call};
+    client_node_serve(self, call->deadline_ms);
+    pthread_cleanup_push(caller_cancelled, &awaited);
     do
         error = client_drive_until(self, client_call_done, call, call->deadline_ms);
     while (error == DRAX_ERR_TIMEOUT && clock_now_ms() < call->deadline_ms);
+    pthread_cleanup_pop(0);
     if (error == DRAX_ERR_TIMEOUT) { /* the driver has not come to it yet */
         router_call_expire(self, call, clock_now_ms());
     } else if (error != 0 && call->parting) {
@@ -327,21 +352,51 @@ void *client_thread_call_back(void *client) {
 
 /* ---- the driver, and who waits for it ---- */
 
+static void waiter_remove(waiter_t *waiter) {
+    if (waiter->previous)
+        waiter->previous->next = waiter->next;
+    else
+        waiter->client->waiters = waiter->next;
+    if (waiter->next)
+        waiter->next->previous = waiter->previous;
+    (void) pthread_cond_destroy(&waiter->changed);
+}
+
+static void waiter_cancelled(void *waiter) {
+    drax_t *client = ((waiter_t *) waiter)->client;
+    waiter_remove(waiter);
+    if (!client->driven)
+        leave(client);
+    client_exit(client);
+}
+
 static void waiter_wait(drax_t *self, const void *what, uint64_t until_ms) {
-    waiter_t waiter = {.what = what, .next = self->waiters};
+    waiter_t waiter = {.client = self, .what = what, .next = self->waiters};
     condition_init(&waiter.changed);
     if (self->waiters)
         self->waiters->previous = &waiter;
     self->waiters = &waiter;
     wakeup_send(&self->wakeup); /* the driver has a call to send, or a deadline to know of */
-    (void) condition_wait(&waiter.changed, &self->lock, until_ms);
-    if (waiter.previous)
-        waiter.previous->next = waiter.next;
-    else
-        self->waiters = waiter.next;
-    if (waiter.next)
-        waiter.next->previous = waiter.previous;
-    (void) pthread_cond_destroy(&waiter.changed);
+    pthread_cleanup_push(waiter_cancelled, &waiter);
+    client_condition_wait(self, &waiter.changed, until_ms);
+    pthread_cleanup_pop(0);
+    waiter_remove(&waiter);
+}
+
+static void driver_cancelled(void *client) {
+    drax_t *self = client;
+    client_lock(self);
+    self->driven = false;
+    leave(self);
+    client_exit(self);
+}
+
+static void network_wait(drax_t *self, uint64_t wait_ms) {
+    pthread_cleanup_push(driver_cancelled, self);
+    client_exit(self);
+    wakeup_wait(&self->wakeup, wait_ms);
+    client_lock(self);
+    pthread_cleanup_pop(0);
 }
 
 static void turn(drax_t *self, uint64_t until_ms, bool look) {
@@ -351,7 +406,9 @@ static void turn(drax_t *self, uint64_t until_ms, bool look) {
         standby_rest(&self->wakeup.thread, &self->wakeup, true);
     }
     const unsigned interrupts = self->interrupts_told;
-    router_turn(self, until_ms, look);
+    const uint64_t wait_ms = router_turn(self, until_ms, look);
+    if (wait_ms)
+        network_wait(self, wait_ms);
     if (self->interrupts_told != interrupts) /* this turn has taken the news from a host's loop */
         wakeup_done_set(&self->wakeup, true);
     self->driven = false;
@@ -368,6 +425,27 @@ static void step(drax_t *self, const void *what, uint64_t until_ms, bool first) 
 int client_drive_until(drax_t *self, client_reached_fn *reached, const void *what,
                        uint64_t until_ms) {
     return drive_until(self, reached, what, what, until_ms);
+}
+
+/* Sending is safe beside a driver, because a line is no socket. A client instance has sockets too. */
+void client_node_serve(drax_t *self, uint64_t deadline_ms) {
+    connection_t *own = &self->connections[0];
+    if (!own->line || !self->unsent || self->connection_count > 1)
+        return;
+    const uint64_t now_ms = clock_now_ms(), line = own->hooks->id(own->line);
+    router_send(self, now_ms);
+    own->line_used = false;
+    /* A caller that has shortened its timeout must not wait for a disk that hangs. */
+    const bool patient = deadline_ms >= now_ms + CLIENT_PATIENT_MS;
+    (void) pthread_mutex_unlock(&self->lock);
+    self->node->flush(self->released_hint, line, patient ? EFFORT_SYNC : EFFORT_QUICK);
+    (void) pthread_mutex_lock(&self->lock);
+    if (!own->line || !own->hooks->is_readable(own->line))
+        return;
+    if (self->driven)
+        wakeup_send(&self->wakeup);
+    else
+        turn(self, 0, false);
 }
 
 void client_nudge(drax_t *self) {

@@ -5,6 +5,8 @@
 #define CLIENT_ENDPOINTS 16u
 #define CLIENT_CONNECTIONS (CLIENT_ENDPOINTS + CLIENT_ENDPOINTS) /* given and learned */
 #define CLIENT_TIMEOUT_MS 5000u
+/* A call that has this much time left has about the default timeout, or more. */
+#define CLIENT_PATIENT_MS (CLIENT_TIMEOUT_MS - 50)
 #define CLIENT_ID_BYTES 16u
 #define CLIENT_HOST_BYTES 256u  /* the name of this host, with its NUL */
 #define CLIENT_METHOD_BYTES 32u /* the name of a method, with its NUL */

@@ -43,7 +43,6 @@ static void connections_compare(drax_t *self, uint64_t now_ms);
 static void connections_follow(drax_t *self, uint64_t now_ms);
 static void connections_retire(drax_t *self, uint64_t now_ms);
 static void calls_end(drax_t *self);
-static void calls_send(drax_t *self, uint64_t now_ms);
 static void cancel_send(call_t *call, uint64_t now_ms);
 static bool network_readable(drax_t *self);
 
@@ -57,7 +56,7 @@ static void interrupts_tell(drax_t *self) {
     client_waiters_tell_all(self);
 }
 
-void router_turn(drax_t *self, uint64_t until_ms, bool look) {
+uint64_t router_turn(drax_t *self, uint64_t until_ms, bool look) {
     uint64_t now_ms = clock_now_ms();
     uint64_t outcomes = self->outcomes;
     self->turned_ms = now_ms;
@@ -74,18 +73,15 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     connections_keep(self, now_ms);
     connections_follow(self, now_ms);
     discovery_turn(self, now_ms);
-    calls_send(self, now_ms);
+    router_send(self, now_ms);
     watches_send(self);
+    connection_flush(&self->connections[0]);
     if (self->outcomes != outcomes || network_readable(self))
-        return;
+        return 0;
     uint64_t next_ms = schedule_next_ms(self, now_ms);
     if (next_ms > until_ms)
         next_ms = until_ms;
-    if (next_ms <= now_ms)
-        return;
-    (void) pthread_mutex_unlock(&self->lock);
-    wakeup_wait(&self->wakeup, next_ms - now_ms);
-    (void) pthread_mutex_lock(&self->lock);
+    return next_ms > now_ms ? next_ms - now_ms : 0;
 }
 
 uint64_t router_next_ms(drax_t *self) {
@@ -405,6 +401,8 @@ static bool connection_begin(drax_t *self, connection_t *connection, uint64_t no
     }
     connection->checked = self->identity.bound || connection->origin != ORIGIN_GIVEN;
     int rc = connection_open(connection, self->context, self->wakeup.network_fd, now_ms);
+    if (rc == 0 && self->node && connection == &self->connections[0])
+        rc = connection_line_open(connection, self->node, self->released_hint, self->wakeup.wake_fd);
     if (rc == DRAX_EAGAIN)
         identity_found(connection, FOUND_NOTHING, now_ms);
     if (rc == DRAX_ENOTFOUND)
@@ -498,7 +496,7 @@ static void calls_end(drax_t *self) {
 
 /* Sends every call that is due, in the order of submission, until the connection takes no more: it
  * tells when it does. */
-static void calls_send(drax_t *self, uint64_t now_ms) {
+void router_send(drax_t *self, uint64_t now_ms) {
     if (self->connections[self->current].state != CONNECTION_READY)
         return;
     for (call_t *call = self->unsent; call; call = call->next) {

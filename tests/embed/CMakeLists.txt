@@ -24,6 +24,6 @@ target_sources(test_host_fork PRIVATE ../support/quiet_fork.c)
 # They wait for elections and leases: others run meanwhile, if these begin first.
 drax_tests_set("test_node_(cluster|failure|fleet|life|lock|watch)" THREADS COST 30)
 drax_tests_set("test_node_(restore|signals)" COST 30)
-drax_tests_set("test_host_(callbacks|waits)" THREADS COST 10)
+drax_tests_set("test_host_(callbacks|turns|waits)" THREADS COST 10)
 drax_tests_set("test_node_(called|connections)|test_host_leases" COST 10)
 drax_tests_set("test_node_(closed_time|direct|keys|metrics|shared)" THREADS)

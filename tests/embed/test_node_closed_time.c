@@ -1,7 +1,8 @@
 /* test_node_closed_time.c: TTLs run while a store without ports is closed. */
-#include <semaphore.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "tests/embed/node_helper.h"
@@ -105,32 +106,31 @@ static void a_start_waits_until_the_overdue_keys_are_gone(void **state) {
     drax_node_options_destroy(&options);
 }
 
-/* Holds up the election until the test posts the semaphore. The catch-up then makes no progress, as
- * on a full disk, and lasts until storage gives up. */
-static void election_hold(void *semaphore, drax_log_level_t level, const char *actor,
-                          const char *text) {
-    (void) level;
-    if (strcmp(actor, "raft") == 0 && strstr(text, "leader") && sem_wait(semaphore) == 0)
-        (void) sem_post(semaphore);
+static atomic_bool disk_is_slow;
+
+/* Makes the catch-up, which takes several syncs, last much longer than a standby's start. */
+DRAX_API int fdatasync(int fd) {
+    if (disk_is_slow)
+        (void) usleep(400'000);
+    return (int) syscall(SYS_fdatasync, fd);
 }
 
 static void a_standby_waits_for_the_node_of_another(void **state) {
     node_folder_t *folder = *state;
     drax_node_options_t *options = overdue_store_make(folder);
     drax_node_standby_t *first, *second;
-    sem_t election;
-    assert_int_equal(sem_init(&election, 0, 0), 0);
-    drax_node_options_log_set(options, election_hold, &election);
+    disk_is_slow = true;
     drax_node_options_start_wait_set(options, false);
     assert_int_equal(drax_node_standby_start(&first, options, NULL, NODE_WAIT_MS, NULL, 0), 0);
+    const bool began = drax_node_standby_starting(first);
     drax_node_options_start_wait_set(options, true);
     assert_int_equal(drax_node_standby_start(&second, options, NULL, NODE_WAIT_MS, NULL, 0), 0);
     const bool starting = drax_node_standby_starting(first);
-    assert_int_equal(sem_post(&election), 0);
+    disk_is_slow = false;
     drax_node_standby_stop(&second);
     drax_node_standby_stop(&first);
+    assert_true(began);
     assert_false(starting);
-    (void) sem_destroy(&election);
     drax_node_options_destroy(&options);
 }
 

@@ -16,7 +16,7 @@ drax_c_tests(cli/test_*.c LIBS drax_cli_text drax_client drax_support_broker)
 drax_tests_set("test_journal_(faults|memory)" TIER check)
 drax_tests_set(test_storage_damage LONGER)
 drax_tests_set(test_wire PRECHECK) # the tables and examples of PROTOCOL.md
-drax_tests_set("test_client(_async|_names|_watch)?|test_(peers|storage_sync|worker)" THREADS)
+drax_tests_set("test_client(_async|_names|_watch)?|test_(peers|scheduler|storage_sync|worker)" THREADS)
 
 foreach(name test_base test_journal_memory test_gateway_watch test_mail_memory)
   target_link_libraries(${name} PRIVATE memory_refused)

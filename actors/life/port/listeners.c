@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "actors/life/clients.h"
+#include "actors/life/host/lines.h"
 #include "actors/life/membership/advertiser.h"
 #include "actors/life/port/acceptor.h"
 #include "actors/life/port/connection_table.h"
@@ -98,6 +99,24 @@ static int clients_read(void *hint, uint64_t now_ms) {
     return LOOP_MORE;
 }
 
+/* With a cluster secret, the program's own clients count as those of the local socket. */
+static int lines_read(void *hint, uint64_t now_ms) {
+    listeners_t *self = hint;
+    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
+        envelope_t *envelope;
+        payload_t *request;
+        if (!lines_take(self->options->lines, &envelope, &request))
+            return 0;
+        envelope->connection = has_secrets(self) ? CONNECTION_LOCAL : 0;
+        envelope->sender.kind = has_secrets(self) ? SENDER_LOCAL : SENDER_ANYBODY;
+        gateway_actor_request(self->gateway, &envelope, payload_slice(request), now_ms);
+        payload_unref(&request);
+        if (clock_now_ms() >= now_ms + TURN_MS)
+            break;
+    }
+    return LOOP_MORE;
+}
+
 static clients_t *clients_of(const listeners_t *self, const envelope_t *envelope) {
     return envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
 }
@@ -107,6 +126,8 @@ int listeners_respond(void *hint, const envelope_t *envelope, slice_t response, 
     const extra_port_t *extra = self->options->extra_port;
     if (envelope->connection == CONNECTION_ETCD)
         return extra->respond(extra->self, response, holder);
+    if (envelope->of_line)
+        return lines_respond(self->options->lines, envelope, response, holder);
     if (advertiser_receive(&self->advertiser, envelope, response))
         return 0;
     clients_t *to = clients_of(self, envelope);
@@ -115,7 +136,7 @@ int listeners_respond(void *hint, const envelope_t *envelope, slice_t response, 
 }
 
 uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
-    return clients_line(clients_of(hint, envelope));
+    return envelope->of_line ? 0 : clients_line(clients_of(hint, envelope));
 }
 
 /* ---- reporting the security status ---- */
@@ -462,7 +483,7 @@ bool listeners_ready(const listeners_t *self) {
 /* ---- creation and destruction ---- */
 
 int listeners_new(listeners_t **out, const life_options_t *options, const security_t *security,
-                  loop_t *loop, const char *inproc, char *detail, size_t detail_size) {
+                  loop_t *loop, char *detail, size_t detail_size) {
     listeners_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
@@ -475,7 +496,7 @@ int listeners_new(listeners_t **out, const life_options_t *options, const securi
     sockets_unlink(self);
     advertiser_open(&self->advertiser, options);
     /* The memory of a host program's process says nothing about its node. */
-    memory_monitor_open(&self->memory_monitor, inproc ? 0 : options->memory_bytes);
+    memory_monitor_open(&self->memory_monitor, options->inproc ? 0 : options->memory_bytes);
     int rc = connection_table_new(&self->connections, connection_user, self);
     if (rc == 0)
         rc = loop_each_turn(loop, listeners_idle, listeners_deadline, self);
@@ -483,9 +504,11 @@ int listeners_new(listeners_t **out, const life_options_t *options, const securi
         rc = listeners_port_open(self, detail, detail_size);
     if (rc == 0)
         rc = administrator_listen(self, detail, detail_size);
-    if (rc == 0 && inproc)
+    if (rc == 0 && options->inproc)
         rc = clients_bind_inproc(has_secrets(self) ? self->local.clients : self->port.clients,
-                                 inproc);
+                                 options->inproc);
+    if (rc == 0 && options->lines)
+        rc = loop_add_polled(loop, lines_read, self);
     if (rc) {
         listeners_destroy(out);
         return rc;
@@ -505,6 +528,8 @@ void listeners_destroy(listeners_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
+    if (self->options->lines)
+        lines_end(self->options->lines);
     if (listener_is_at(&self->local, self->local.path))
         (void) unlink(self->local.path);
     acceptor_unregister(self);

@@ -1,8 +1,8 @@
 /* listeners.h: the gateway's listeners.
  *
- * Owns: the client port and the administrator's local socket, which the host program of an embedded
- * node also uses if the node has a cluster secret file. They are separate ZeroMQ sockets, so that
- * the port can be recreated when the secrets change. Must not know: what requests mean.
+ * Owns: the client port and the administrator's local socket. They are separate ZeroMQ sockets, so
+ * that the port can be recreated when the secrets change. It also reads the lines of an embedded
+ * node. Must not know: what requests mean.
  */
 #ifndef DRAX_ACTORS_LISTENERS_H
 #define DRAX_ACTORS_LISTENERS_H
@@ -13,10 +13,9 @@
 
 typedef struct listeners listeners_t;
 
-/* All arguments are borrowed. `inproc` is an endpoint for the host program, or NULL. Returns the
- * same errors as life_new. */
+/* All arguments are borrowed. Returns the same errors as life_new. */
 int listeners_new(listeners_t **out, const life_options_t *options, const security_t *security,
-                  loop_t *loop, const char *inproc, char *detail, size_t detail_size);
+                  loop_t *loop, char *detail, size_t detail_size);
 void listeners_destroy(listeners_t **self);
 /* Sets the gateway that receives the requests. Call this before the loop runs. */
 void listeners_attach(listeners_t *self, gateway_actor_t *gateway);

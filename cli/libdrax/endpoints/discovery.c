@@ -98,7 +98,7 @@ static void secret_reload(drax_t *self) {
     char why[CLIENT_DETAIL_BYTES] = "";
     if (!discovery->forwards || !discovery->key_file[0])
         return;
-    if ((self->direct && self->secret(self->released_hint, &secret.keys)) ||
+    if ((self->node && self->node->secret(self->released_hint, &secret.keys)) ||
         credentials_load(&secret, discovery->key_file, why, sizeof why) == 0) {
         secret.keys.plain = discovery->keys.plain;
         discovery->keys = secret.keys;

@@ -3,9 +3,8 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/result.h"
 
-void drax_private_direct_set(drax_t *self, direct_hook_fn *hook, secret_hook_fn *secret) {
-    self->direct = hook;
-    self->secret = secret;
+void drax_private_direct_set(drax_t *self, const embedded_hooks_t *hooks) {
+    self->node = hooks;
 }
 
 static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_options_t *options,
@@ -19,8 +18,11 @@ static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_o
     zmq_msg_t response;
     if (call_new(&call, &spec, CALL_MSGID_NONE, &self->id, 0) != 0)
         return false;
+    int cancel_state; /* a get may read a file while it keeps storage waiting */
+    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     bool answered =
-        self->direct(self->released_hint, call->request.data, call->request.size, &response);
+        self->node->get(self->released_hint, call->request.data, call->request.size, &response);
+    (void) pthread_setcancelstate(cancel_state, NULL);
     call_destroy(&call);
     return answered && answer_decode(out, &response) == ANSWER_OK;
 }
@@ -28,8 +30,8 @@ static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_o
 /* Returns whether the node may be asked. That happens without the client's lock, because busy
  * readers would keep the lock from the client's other calls. */
 static bool client_prepare(drax_t *self) {
-    client_enter(self); /* which clears `direct` in a forked child */
-    bool usable = self->direct && !self->interrupted && client_refusal(self) == 0;
+    client_enter(self); /* which clears `node` in a forked child */
+    bool usable = self->node && !self->interrupted && client_refusal(self) == 0;
     /* Unless a thread drives the client, the calls send what was submitted, and follow watches. */
     bool attended = self->driven || self->threads_wanted > 0;
     if (usable && !attended && (self->unsent || clock_now_ms() != self->turned_ms))
@@ -42,8 +44,9 @@ static int read_try(drax_t *self, const char *method, slice_t key, const drax_op
                     drax_result_t **out) {
     if (out)
         *out = NULL;
+    pthread_testcancel(); /* as a call that waits does */
     answer_t answer;
-    if (!self->direct || !client_prepare(self) || !node_ask(self, method, key, options, &answer))
+    if (!self->node || !client_prepare(self) || !node_ask(self, method, key, options, &answer))
         return DRAX_WOULD_WAIT;
     if (answer.error) {
         client_enter(self);

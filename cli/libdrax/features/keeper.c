@@ -126,10 +126,30 @@ static void attempt_end(drax_keeper_t *self, int error, drax_result_t *result) {
         client_waiters_tell(self->client, attempt);
 }
 
+typedef struct awaited {
+    drax_keeper_t *keeper;
+    call_t *attempt;
+} awaited_t;
+
+static void caller_cancelled(void *hint) {
+    awaited_t *self = hint;
+    client_lock(self->keeper->client);
+    if (self->attempt->state != CALL_DONE)
+        self->keeper->abandon(self->keeper, DRAX_ERR_INTERRUPTED);
+    call_destroy(&self->attempt);
+    client_flush(self->keeper->client);
+    client_exit(self->keeper->client);
+}
+
 int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lease) {
     drax_t *client = self->client;
     call_t *attempt = self->attempt; /* after its end, another thread may begin the next one */
-    int error = client_drive_until(client, client_call_done, attempt, UINT64_MAX);
+    awaited_t awaited = {self, attempt};
+    int error;
+    client_node_serve(client, client_deadline(client->timeout_ms));
+    pthread_cleanup_push(caller_cancelled, &awaited);
+    error = client_drive_until(client, client_call_done, attempt, UINT64_MAX);
+    pthread_cleanup_pop(0);
     if (error != 0)
         self->abandon(self, error);
     assert(attempt->state == CALL_DONE);

@@ -38,6 +38,7 @@ typedef struct {
     void *context;
     char directory[64], before[4096];
     loop_t *loop;
+    link_queue_t *queues[ACTOR_END]; /* so that two raft actors need no ipc socket each */
     node_actor_t actors[ACTOR_END];
     log_t log;
     logged_t logged;
@@ -81,6 +82,9 @@ static int setup(void **state) {
     strcpy(f->directory, "/tmp/drax-mail-XXXXXX");
     f->log = (log_t){LOG_LEVEL_DEBUG, "mail", log_keep, &f->logged};
     *state = f;
+    for (size_t i = 0; i < ACTOR_END; i++)
+        if (link_queue_new(&f->queues[i]) != 0)
+            return -1;
     /* ipc endpoints are relative to the home. */
     if (!getcwd(f->before, sizeof f->before) || !mkdtemp(f->directory) || chdir(f->directory))
         return -1;
@@ -91,6 +95,8 @@ static int teardown(void **state) {
     fixture_t *f = *state;
     for (size_t i = 0; i < ACTOR_END; i++)
         mail_destroy(&f->actors[i].mail);
+    for (size_t i = 0; i < ACTOR_END; i++)
+        link_queue_destroy(&f->queues[i]);
     loop_destroy(&f->loop);
     zmq_ctx_term(f->context);
     unlink("run/storage.ipc");
@@ -544,11 +550,11 @@ static void peers_are_reached_and_stay_peers(void **state) {
     node_actor_t *first =
         actor_start(f, 0,
                     &(mail_options_t){
-                        .actor = ACTOR_RAFT, .boot = 1, .inproc = "a", .raft_bind = addresses[0]});
+                        .actor = ACTOR_RAFT, .boot = 1, .queues = f->queues, .raft_bind = addresses[0]});
     node_actor_t *second =
         actor_start(f, 1,
                     &(mail_options_t){
-                        .actor = ACTOR_RAFT, .boot = 2, .inproc = "b", .raft_bind = addresses[1]});
+                        .actor = ACTOR_RAFT, .boot = 2, .queues = f->queues, .raft_bind = addresses[1]});
     const post_t *post = mail_post(first->mail);
     config_t config = members_make(addresses[0], addresses[1]);
     peer_post(first, 2); /* not connected yet: lost */
@@ -590,10 +596,10 @@ static void a_hint_counts_as_well_as_the_members(void **state) {
     node_actor_t *first =
         actor_start(f, 0,
                     &(mail_options_t){
-                        .actor = ACTOR_RAFT, .boot = 1, .inproc = "a", .raft_bind = addresses[0]});
+                        .actor = ACTOR_RAFT, .boot = 1, .queues = f->queues, .raft_bind = addresses[0]});
     actor_start(f, 1,
                 &(mail_options_t){
-                    .actor = ACTOR_RAFT, .boot = 2, .inproc = "b", .raft_bind = addresses[1]});
+                    .actor = ACTOR_RAFT, .boot = 2, .queues = f->queues, .raft_bind = addresses[1]});
     const post_t *post = mail_post(first->mail);
     config_t none = {0}, hint = members_make(addresses[0], addresses[1]);
     post->peers(post->self, 1, &none, &hint);
@@ -613,10 +619,10 @@ static void a_peer_is_where_the_members_say_not_the_hint(void **state) {
     node_actor_t *first =
         actor_start(f, 0,
                     &(mail_options_t){
-                        .actor = ACTOR_RAFT, .boot = 1, .inproc = "a", .raft_bind = addresses[0]});
+                        .actor = ACTOR_RAFT, .boot = 1, .queues = f->queues, .raft_bind = addresses[0]});
     actor_start(f, 1,
                 &(mail_options_t){
-                    .actor = ACTOR_RAFT, .boot = 2, .inproc = "b", .raft_bind = addresses[1]});
+                    .actor = ACTOR_RAFT, .boot = 2, .queues = f->queues, .raft_bind = addresses[1]});
     const post_t *post = mail_post(first->mail);
     config_t before = members_make(addresses[0], addresses[2]);
     config_t now = members_make(addresses[0], addresses[1]);
@@ -633,11 +639,11 @@ static void an_address_in_use_is_said_so(void **state) {
     address_find(address);
     actor_start(
         f, 0,
-        &(mail_options_t){.actor = ACTOR_RAFT, .boot = 1, .inproc = "a", .raft_bind = address});
+        &(mail_options_t){.actor = ACTOR_RAFT, .boot = 1, .queues = f->queues, .raft_bind = address});
     mail_options_t options = {.context = f->context,
                               .actor = ACTOR_RAFT,
                               .boot = 2,
-                              .inproc = "b",
+                              .queues = f->queues,
                               .raft_bind = address,
                               .log = &f->log,
                               .ops = &fake_ops};

@@ -116,13 +116,6 @@ static void test_endpoints(void **state) {
     assert_string_equal(out, "tcp://node1:2381");
     endpoint_ipc(out, ACTOR_RAFT);
     assert_string_equal(out, "ipc://run/raft.ipc");
-    endpoint_inproc(out, "a", ACTOR_STORAGE);
-    assert_string_equal(out, "inproc://drax-a-storage");
-    char name[ENDPOINT_NAME_BYTES];
-    memset(name, 'n', sizeof name - 1);
-    name[sizeof name - 1] = '\0';
-    endpoint_inproc(out, name, ACTOR_SUPERVISOR);
-    assert_int_equal(strlen(out), strlen("inproc://drax--supervisor") + strlen(name));
 }
 
 static void test_bind_endpoints(void **state) {

@@ -1,7 +1,4 @@
-/* test_queue.c: messages keep their order, each sender has its own limit, and a sleeping reader is
- * woken once. */
-#include <sys/eventfd.h>
-
+/* test_queue.c: messages keep their order, and each sender has its own limit. */
 #include "broker/error.h"
 #include "broker/link/queue.h"
 #include "tests/support/test.h"
@@ -9,11 +6,6 @@
 static int push(link_queue_t *queue, actor_t from, uint64_t number) {
     return link_queue_push(queue,
                            &(message_t){.kind = MESSAGE_HELLO, .actor = from, .to_boot = number});
-}
-
-static eventfd_t wakeups(const link_queue_t *queue) {
-    eventfd_t count;
-    return eventfd_read(link_queue_fd(queue), &count) == 0 ? count : 0;
 }
 
 static void fills_and_empties(void **state) {
@@ -25,14 +17,15 @@ static void fills_and_empties(void **state) {
         assert_int_equal(push(queue, ACTOR_RAFT, i), 0);
     assert_int_equal(push(queue, ACTOR_RAFT, 0), DRAX_EAGAIN);
     assert_int_equal(push(queue, ACTOR_GATEWAY, LIMIT_LINK_QUEUE), 0);
-    assert_int_equal(wakeups(queue), 1);
+    assert_false(link_queue_is_empty(queue));
     for (uint64_t i = 0; i <= LIMIT_LINK_QUEUE; i++) {
         assert_int_equal(link_queue_pop(queue, &message), 0);
         assert_int_equal(message.to_boot, i);
     }
     assert_int_equal(link_queue_pop(queue, &message), DRAX_EAGAIN);
+    assert_true(link_queue_is_empty(queue));
     assert_int_equal(push(queue, ACTOR_RAFT, 0), 0);
-    assert_int_equal(wakeups(queue), 1);
+    assert_false(link_queue_is_empty(queue));
     link_queue_destroy(&queue);
 }
 
