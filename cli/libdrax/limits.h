@@ -23,7 +23,7 @@
 #define CLIENT_WRITES_AHEAD 512u
 
 #define CLIENT_ANSWER_BYTES (32 << 20) /* a larger frame drops the connection */
-#define CLIENT_ANSWER_NESTING 32u /* the most that msgpack-c reads; nested txns need it */
+#define CLIENT_ANSWER_NESTING 32u /* nested txns need it */
 #define CLIENT_ANSWER_ELEMENTS (4u << 20)
 #define CLIENT_DETAIL_BYTES 256u
 #define CLIENT_TURN_MESSAGES 1024u /* taken from one connection before anything else is done */

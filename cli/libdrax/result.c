@@ -11,12 +11,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/pack/pack.h"
+#include "broker/base/minmax.h"
+#include "broker/pack/unpack.h"
 #include "cli/libdrax/error.h"
+
+/* Below the size at which malloc maps memory, and so causes page faults in every list. */
+#define ZONE_CHUNK_BYTES (64u << 10)
 
 struct drax_result {
     zmq_msg_t message; /* the bytes that the objects point into */
-    msgpack_unpacked unpacked;
+    msgpack_zone zone; /* has the objects within `root` */
+    msgpack_object root;
     const msgpack_object *map; /* the result itself */
 };
 
@@ -26,35 +31,81 @@ static bool is_event(const msgpack_object *notification);
 static bool is_bytes(const msgpack_object *object);
 static bool text_equal(const msgpack_object *object, const char *text);
 
+/* What is left of a message, and of the elements that it may have. */
+typedef struct tree {
+    slice_t rest;
+    size_t elements;
+    msgpack_zone *zone;
+} tree_t;
+
+static msgpack_object scalar_of(const item_t *item) {
+    const msgpack_object_bin bytes = {(uint32_t) item->bytes.size, (const char *) item->bytes.data};
+    switch (item->type) {
+    case ITEM_NIL:
+        return (msgpack_object){.type = MSGPACK_OBJECT_NIL};
+    case ITEM_BOOL:
+        return (msgpack_object){MSGPACK_OBJECT_BOOLEAN, {.boolean = item->number}};
+    case ITEM_UINT:
+        return (msgpack_object){MSGPACK_OBJECT_POSITIVE_INTEGER, {.u64 = item->number}};
+    case ITEM_INT:
+        return (msgpack_object){MSGPACK_OBJECT_NEGATIVE_INTEGER, {.i64 = item->negative}};
+    case ITEM_STR:
+        return (msgpack_object){MSGPACK_OBJECT_STR, {.bin = bytes}};
+    case ITEM_BIN:
+        return (msgpack_object){MSGPACK_OBJECT_BIN, {.bin = bytes}};
+    default: /* DRAX_FIELD_OTHER, whose value nobody can read */
+        return (msgpack_object){.type = MSGPACK_OBJECT_EXT};
+    }
+}
+
+/* Checks and builds in one pass. msgpack-c's own reader would need a check before it, because it
+ * allocates whatever a head claims. Returns ANSWER_OK, ANSWER_MALFORMED or ANSWER_NO_MEMORY. */
+static answer_kind_t object_read(tree_t *self, msgpack_object *out, unsigned depth) {
+    item_t item;
+    if (unpack_item(&self->rest, &item) != 0)
+        return ANSWER_MALFORMED;
+    if (item.type != ITEM_ARRAY && item.type != ITEM_MAP) {
+        *out = scalar_of(&item);
+        return ANSWER_OK;
+    }
+    const size_t count = item.type == ITEM_MAP ? 2 * item.count : item.count;
+    if (depth == CLIENT_ANSWER_NESTING || count > self->elements)
+        return ANSWER_MALFORMED;
+    self->elements -= count;
+    static_assert(sizeof(msgpack_object_kv) == 2 * sizeof(msgpack_object));
+    void *children = msgpack_zone_malloc(self->zone, count * sizeof(msgpack_object));
+    if (!children)
+        return ANSWER_NO_MEMORY;
+    *out = item.type == ITEM_MAP
+               ? (msgpack_object){MSGPACK_OBJECT_MAP, {.map = {(uint32_t) item.count, children}}}
+               : (msgpack_object){MSGPACK_OBJECT_ARRAY, {.array = {(uint32_t) count, children}}};
+    answer_kind_t kind = ANSWER_OK;
+    for (size_t i = 0; kind == ANSWER_OK && i < count; i++)
+        kind = object_read(self, (msgpack_object *) children + i, depth + 1);
+    return kind;
+}
+
 answer_kind_t answer_decode(answer_t *out, zmq_msg_t *message) {
     memset(out, 0, sizeof *out);
-    slice_t bytes = {zmq_msg_data(message), zmq_msg_size(message)};
-    size_t used = 0;
-    drax_result_t *result = NULL;
-    answer_kind_t kind = ANSWER_MALFORMED;
-    if (pack_scan(bytes, CLIENT_ANSWER_NESTING, CLIENT_ANSWER_ELEMENTS, &used) == 0 &&
-        used == bytes.size) {
-        kind = ANSWER_NO_MEMORY;
-        result = calloc(1, sizeof *result);
-    }
-    if (!result) {
+    const size_t size = zmq_msg_size(message);
+    drax_result_t *result = malloc(sizeof *result);
+    if (!result || !msgpack_zone_init(&result->zone, MIN_OF(512 + size / 2, ZONE_CHUNK_BYTES))) {
+        free(result);
         (void) zmq_msg_close(message);
-        return kind;
+        return ANSWER_NO_MEMORY;
     }
     (void) zmq_msg_init(&result->message);
     (void) zmq_msg_move(&result->message, message);
     (void) zmq_msg_close(message);
     /* A short message lies within the zmq_msg_t, so its bytes have moved with it. */
-    msgpack_unpacked_init(&result->unpacked);
-    size_t at = 0;
-    msgpack_unpack_return rc = msgpack_unpack_next(
-        &result->unpacked, zmq_msg_data(&result->message), zmq_msg_size(&result->message), &at);
-    if (rc == MSGPACK_UNPACK_SUCCESS)
-        kind = answer_read(out, &result->unpacked.data);
-    else if (rc != MSGPACK_UNPACK_NOMEM_ERROR)
-        kind = ANSWER_MALFORMED;
+    tree_t tree = {.rest = {zmq_msg_data(&result->message), size},
+                   .elements = MIN_OF(size, CLIENT_ANSWER_ELEMENTS),
+                   .zone = &result->zone};
+    answer_kind_t kind = object_read(&tree, &result->root, 0);
+    if (kind == ANSWER_OK)
+        kind = tree.rest.size ? ANSWER_MALFORMED : answer_read(out, &result->root);
     if (kind == ANSWER_EVENT || (kind == ANSWER_OK && out->error == 0)) {
-        const msgpack_object *items = result->unpacked.data.via.array.ptr;
+        const msgpack_object *items = result->root.via.array.ptr;
         result->map = kind == ANSWER_OK ? &items[3] : items[2].via.array.ptr;
         out->result = result;
         return kind;
@@ -113,7 +164,7 @@ void drax_result_destroy(drax_result_t **self) {
     *self = NULL;
     if (!result)
         return;
-    msgpack_unpacked_destroy(&result->unpacked);
+    msgpack_zone_destroy(&result->zone);
     (void) zmq_msg_close(&result->message);
     free(result);
 }

@@ -136,9 +136,10 @@ static int pair_take(page_t *self, state_t *state, merge_t *walk) {
     if (!page_has_room(self, size))
         return 0;
     rc = budget_spend(&state->budget, size);
-    if (rc == 0 && !self->keys_only)
+    const bool parsed_whole = walk->value.size == walk->size;
+    if (rc == 0 && !parsed_whole && !self->keys_only)
         rc = merge_whole(walk);
-    if (rc == 0)
+    if (rc == 0 && !parsed_whole)
         rc = record_parse_head(walk->value, walk->size, &record);
     return rc ? rc : page_record_add(self, walk->key, &record);
 }
