@@ -1263,6 +1263,17 @@ DRAX_API int drax_future_get(drax_t *self, const char *key, size_t key_size,
                              const drax_item_t *options, uint64_t wait_ms, drax_future_t **out,
                              char *value, size_t capacity);
 
+/* As drax_future_call for a put, but it returns the key's new index. DRAX_ERR_FULL: there is no
+ * outcome yet, so poll *out. */
+DRAX_API int64_t drax_future_put(drax_t *self, const char *key, size_t key_size, const char *value,
+                                 size_t value_size, const drax_item_t *options, uint64_t wait_ms,
+                                 drax_future_t **out);
+
+/* As drax_get_try, but it copies the value to `value`, and returns its size. DRAX_ERR_FULL: the get
+ * would wait, or the value exceeds `capacity`. */
+DRAX_API int drax_get_try_copy(drax_t *self, const char *key, size_t key_size,
+                               const drax_options_t *options, char *value, size_t capacity);
+
 #ifdef __cplusplus
 }
 #endif

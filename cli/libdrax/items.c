@@ -120,16 +120,14 @@ int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
     return drax_future_wait(*out, wait_ms, result, capacity);
 }
 
-int drax_future_get(drax_t *self, const char *key, size_t key_size, const drax_item_t *options,
-                    uint64_t wait_ms, drax_future_t **out, char *value, size_t capacity) {
-    const drax_item_t params[] = {{.kind = DRAX_FIELD_ARRAY, .number = 1},
-                                  {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key}};
-    int outcome = drax_future_call(self, "get", DRAX_READ, params, options, wait_ms, out, NULL, 0);
-    const drax_result_t *result;
+/* `outcome` is that of drax_future_call. */
+static int result_of(int outcome, drax_future_t *future, const drax_result_t **out) {
     if (outcome == 0)
-        outcome = drax_future_poll(*out, &result);
-    if (outcome != 0)
-        return outcome == DRAX_FUTURE_PENDING ? DRAX_ERR_FULL : outcome;
+        outcome = drax_future_poll(future, out);
+    return outcome == DRAX_FUTURE_PENDING ? DRAX_ERR_FULL : outcome;
+}
+
+static int value_copy(const drax_result_t *result, char *value, size_t capacity) {
     size_t size;
     const void *found = drax_result_value(result, &size);
     if (size > capacity)
@@ -137,4 +135,37 @@ int drax_future_get(drax_t *self, const char *key, size_t key_size, const drax_i
     if (size > 0)
         memcpy(value, found, size);
     return (int) size;
+}
+
+int drax_future_get(drax_t *self, const char *key, size_t key_size, const drax_item_t *options,
+                    uint64_t wait_ms, drax_future_t **out, char *value, size_t capacity) {
+    const drax_item_t params[] = {{.kind = DRAX_FIELD_ARRAY, .number = 1},
+                                  {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key}};
+    int outcome = drax_future_call(self, "get", DRAX_READ, params, options, wait_ms, out, NULL, 0);
+    const drax_result_t *result;
+    outcome = result_of(outcome, *out, &result);
+    return outcome ? outcome : value_copy(result, value, capacity);
+}
+
+int64_t drax_future_put(drax_t *self, const char *key, size_t key_size, const char *value,
+                        size_t value_size, const drax_item_t *options, uint64_t wait_ms,
+                        drax_future_t **out) {
+    const drax_item_t params[] = {{.kind = DRAX_FIELD_ARRAY, .number = 2},
+                                  {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key},
+                                  {.kind = DRAX_FIELD_BYTES, .number = value_size, .bytes = value}};
+    int outcome = drax_future_call(self, "put", DRAX_WRITE, params, options, wait_ms, out, NULL, 0);
+    const drax_result_t *result;
+    outcome = result_of(outcome, *out, &result);
+    return outcome ? outcome : (int64_t) drax_result_index(result);
+}
+
+int drax_get_try_copy(drax_t *self, const char *key, size_t key_size, const drax_options_t *options,
+                      char *value, size_t capacity) {
+    drax_result_t *result;
+    const int outcome = drax_get_try(self, key, key_size, options, &result);
+    if (outcome != 0)
+        return outcome == DRAX_WOULD_WAIT ? DRAX_ERR_FULL : outcome;
+    const int size = value_copy(result, value, capacity);
+    drax_result_destroy(&result);
+    return size;
 }

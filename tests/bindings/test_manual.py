@@ -2,7 +2,9 @@
 
 import pathlib
 import re
+import subprocess
 import sys
+import tempfile
 import textwrap
 import tomllib
 
@@ -34,9 +36,11 @@ for name, method in inspect.getmembers(drax.Client, inspect.isfunction):
         print(name)
 """
 NO_LIBRARY = """
-import cffi
-dlopen = cffi.FFI.dlopen
-cffi.FFI.dlopen = lambda self, name: dlopen(self, f"{name}.missing")  # Drax may be installed
+import _cffi_backend
+class Missing(_cffi_backend.FFI):
+    def dlopen(self, name):
+        return super().dlopen(f"{name}.missing")  # Drax may be installed
+_cffi_backend.FFI = Missing
 try:
     import drax
 except ImportError as error:
@@ -90,7 +94,7 @@ class Manual(DraxTestCase):
 
     def test_python_follows_the_headers(self) -> None:
         headers = squeezed("".join(path.read_text() for path in SOURCE.glob("include/*.h")))
-        for declaration in squeezed((PYTHON / "drax/libdrax.cdef").read_text()).split(";"):
+        for declaration in squeezed((PYTHON / "libdrax.cdef").read_text()).split(";"):
             self.assertTrue(declaration + ";" in headers, declaration)
         codes = re.findall(r"DRAX_ERR_(\w+)=(-\d+)", headers)
         classes = re.findall(
@@ -99,6 +103,13 @@ class Manual(DraxTestCase):
         self.assertEqual(classes, [(name.title().replace("_", ""), code) for name, code in codes])
         version = tomllib.loads((PYTHON / "pyproject.toml").read_text())["project"]["version"]
         self.assertIn(f"project(drax VERSION {version} ", (SOURCE / "CMakeLists.txt").read_text())
+
+    def test_the_declarations_are_generated_from_the_cdef(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            fresh = pathlib.Path(folder, "declared.py")
+            subprocess.run([sys.executable, "-B", PYTHON / "declare.py", fresh], check=True)
+            same = fresh.read_text() == (PYTHON / "drax/_declared.py").read_text()
+        self.assertTrue(same, "run bindings/python/declare.py")
 
     def test_the_guide_runs_a_job_in_one_worker(self) -> None:
         """In a checkout after ./run: with the libraries of the build, and nothing installed."""

@@ -75,6 +75,8 @@ KINDS = {
 def kind(name: str) -> str | None:
     """The kind of a file, by its suffix or else its first line. None if no linter handles it."""
     path = TOP / name
+    if name == "bindings/python/drax/_declared.py":  # cffi has generated it
+        return None
     if path.suffix in KINDS:
         return KINDS[path.suffix]
     if path.name == "CMakeLists.txt":

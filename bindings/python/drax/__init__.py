@@ -8,7 +8,10 @@ Keys and values are given as str (UTF-8) or bytes. Keys come back as str, values
 in seconds. `drax.open("data")` runs a node inside this program instead.
 """
 
-from . import aio, txn
+import importlib
+from typing import TYPE_CHECKING, Any
+
+from . import txn
 from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Node, Watch, connect
 from ._blocking import open as open  # noqa: F401 (in __all__, it would hide the built-in)
 from ._local import local
@@ -40,6 +43,17 @@ from .errors import (
     UnknownMethod,
     Usage,
 )
+
+if TYPE_CHECKING:
+    from . import aio
+else:
+
+    def __getattr__(name: str) -> Any:
+        """Imports `aio` at its first use, because asyncio takes as long to import as the rest."""
+        if name != "aio":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return importlib.import_module(".aio", __name__)
+
 
 __all__ = [
     "Cache",

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
-from ._engine import Steps
+from ._engine import Direct, Steps
 from ._node import Path
+from ._sleep import yield_to_greenlets
 from ._steps import block
 from ._values import Change, Text, encode, prefix_range
 
@@ -208,7 +209,25 @@ class Election:
 class Client(_store.Store):
     """A client that threads may share, and that works on both sides of a fork. See `connect`."""
 
-    get = _method(_store.get)
+    @functools.wraps(_store.get)
+    def get(
+        self,
+        key: Text,
+        default: bytes | None = None,
+        *,
+        stale: bool = False,
+        revision: int | None = None,
+        timeout: float | None = None,
+    ) -> bytes | None:
+        # A direct get takes less time than the generators of the usual path.
+        if self._engine.has_direct_gets and revision is None and timeout is None:
+            found = self._engine.value_direct(encode(key), stale)
+            if found is not Direct.WOULD_WAIT:
+                yield_to_greenlets()
+                return default if found is Direct.ABSENT else found
+        steps = _store.get(self, key, default, stale=stale, revision=revision, timeout=timeout)
+        return block(steps)
+
     pair = _method(_store.pair)
     exists = _method(_store.exists)
     list = _method(_store.listing)

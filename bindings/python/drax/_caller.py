@@ -5,13 +5,13 @@ asyncio copies the context variables of a task into each task that it starts, an
 themselves. An ordinary thread or greenlet starts without ancestors.
 """
 
-import asyncio
-import contextlib
 import contextvars
 import sys
 import threading
 import weakref
 from typing import Any
+
+from ._sleep import running_loop
 
 _GENERATIONS = 32  # a task that starts its own successor would otherwise collect them forever
 
@@ -28,8 +28,8 @@ class Caller:
         self.is_thread = isinstance(runner, _Thread)
 
     def finished(self) -> bool:
-        runner = self.runner()
-        if isinstance(runner, asyncio.Future):
+        runner: Any = self.runner()
+        if hasattr(runner, "done"):  # a task
             return runner.done()
         return runner is None or getattr(runner, "dead", False)
 
@@ -41,9 +41,8 @@ _lineage: contextvars.ContextVar[Lineage] = contextvars.ContextVar("drax callers
 
 
 def _runner() -> object:
-    with contextlib.suppress(RuntimeError):  # no loop runs in this thread
-        if task := asyncio.current_task():
-            return task
+    if running_loop() and (task := sys.modules["asyncio"].current_task()):
+        return task
     greenlets = sys.modules.get("greenlet")
     if greenlets and (current := greenlets.getcurrent()).parent is not None:
         return current

@@ -206,28 +206,51 @@ class Engine:
     ) -> Steps[bytes | None]:
         """Returns the value, or None if the key is missing. This is faster than `call`, because it
         builds no items and no result if the value arrives within the brief wait."""
+        room = _native.new(_native.VALUE)
+        options = ("stale", stale), ("revision", revision)
+        try:
+            found = yield from self._brief(
+                lib.drax_future_get, (key, len(key)), options, (room, _native.VALUE_BYTES), timeout
+            )
+        except KeyNotFound:
+            return None
+        if isinstance(found, int):
+            return _native.unpack(room, found) if found >= 0 else None
+        return found["value"]
+
+    def put(
+        self, key: bytes, value: bytes, ttl_ms: int | None, timeout: float | None
+    ) -> Steps[int]:
+        """Returns the key's new index. This is faster than `call`, as `get` is."""
+        params, options = (key, len(key), value, len(value)), (("ttl_ms", ttl_ms),)
+        found = yield from self._brief(lib.drax_future_put, params, options, (), timeout)
+        return found if isinstance(found, int) else found["index"]
+
+    def _brief(
+        self,
+        function: Any,
+        params: tuple[object, ...],
+        options: tuple[tuple[str, object], ...],
+        room: tuple[object, ...],
+        timeout: float | None,
+    ) -> Steps[int | Result]:
+        """Returns the number from drax_future_get or _put, which may be the code of KeyNotFound, or
+        else the whole result."""
         timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
         if not self._may_send():
             yield from self._send_wait()
-        chosen = _native.option_items(
-            ("stale", stale), ("revision", revision), ("timeout_ms", timeout_ms)
-        )
-        room, wait_ms = _native.new(_native.VALUE), brief_wait_ms()
-        handle = Handle(_native.FUTURE, self.client)
+        chosen = _native.option_items(*options, ("timeout_ms", timeout_ms))
+        wait_ms, handle = brief_wait_ms(), Handle(_native.FUTURE, self.client)
         try:
-            request = key, len(key), chosen.array, wait_ms, handle.out, room, len(room)
-            size = handle.wait(self.client, lib.drax_future_get, *request)
-            if size >= 0:
-                return _native.unpack(room, size)
-            if size == KeyNotFound.code:
-                return None
-            if size != Full.code:
-                self.check(size)
+            request = *params, chosen.array, wait_ms, handle.out, *room
+            code = handle.wait(self.client, function, *request)
+            if code >= 0 or code == KeyNotFound.code:
+                return code
+            if code != Full.code:
+                self.check(code)
             handle.address, future = handle.out[0], Future(self, handle)
             result = future.poll() if wait_ms else None  # a large value may have arrived
-            return (result or (yield from self._outcome(future, timeout_ms / 1000)))["value"]
-        except KeyNotFound:
-            return None
+            return result or (yield from self._outcome(future, timeout_ms / 1000))
         except (Timeout, Unavailable) as error:
             raise (yield from self.explained(error))
         finally:
@@ -271,6 +294,20 @@ class Engine:
                 if obstacle := status.lend(self._node.obstacle):
                     error.args = (f"{error}; {obstacle}",)
         return error
+
+    def value_direct(self, key: bytes, stale: bool) -> bytes | Direct:
+        """As `get_direct` for a small value, in one call. The caller must let other tasks run."""
+        self.enter()
+        room, options = _native.new_uncleared(_native.VALUE), _native.STALE if stale else ffi.NULL
+        request = key, len(key), options, room, _native.VALUE_BYTES
+        size = self.client.call(lib.drax_get_try_copy, *request)
+        if size >= 0:
+            return _native.unpack(room, size)
+        if size == KeyNotFound.code:
+            return Direct.ABSENT
+        if size != Full.code:
+            self.check(size)
+        return Direct.WOULD_WAIT
 
     def get_direct(
         self, attempt: Any, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]

@@ -19,20 +19,15 @@ import shutil
 import types
 from typing import Any, NamedTuple
 
-import _cffi_backend
-import cffi
-
+from ._declared import ffi as _declared
 from ._values import Pair, decode, pairs_from_columns, with_ttl
 from .errors import Error, NoMemory
 
 _HERE = pathlib.Path(__file__).parent
 
-ffi: Any = cffi.FFI()
-ffi.cdef((_HERE / "libdrax.cdef").read_text(encoding="ascii"))
-# The same functions as ffi's, without their wrappers in Python, for the path of each request.
-_plain: Any = _cffi_backend.FFI()
-new, unpack, _from_buffer = _plain.new, _plain.unpack, _plain.from_buffer
-_new_uncleared = _plain.new_allocator(should_clear_after_alloc=False)
+ffi: Any = _declared
+new, unpack, _from_buffer = ffi.new, ffi.unpack, ffi.from_buffer
+new_uncleared = ffi.new_allocator(should_clear_after_alloc=False)
 
 FOREVER = 2**64 - 1
 ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
@@ -43,7 +38,8 @@ _CHARS = ffi.typeof("char[]")
 _ITEMS = ffi.typeof("drax_item_t[]")
 _COLUMN_BYTES = 1 << 16  # a larger column takes another call
 RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
-VALUE = ffi.typeof("char[4096]")  # a larger value takes another call
+VALUE_BYTES = 4096  # a larger value takes another call
+VALUE = ffi.typeof(f"char[{VALUE_BYTES}]")
 CHANGES = ffi.typeof("drax_changes_t **")
 COUNTER = ffi.typeof("uint64_t *")
 EVENT = ffi.typeof("drax_event_t *")
@@ -106,10 +102,11 @@ def text_of(pointer: Any) -> str:
 def symbols(*, node: bool) -> Any:
     """The functions of libdrax, or those of libdrax_node, which most programs never load."""
     library = load("libdrax_node.so.0" if node else "libdrax.so.0")
-    names = [name for name in dir(library) if name.startswith("drax_node_") == node]
+    own = [name for name in dir(library) if name.lower().startswith("drax_")]
+    names = [name for name in own if name.startswith("drax_node_") == node]
     try:
         return types.SimpleNamespace(**{name: getattr(library, name) for name in names})
-    except AttributeError as error:
+    except ffi.error as error:
         version = text_of(library.drax_version())
         raise ImportError(f"the libdrax that was found is too old: {version}") from error
 
@@ -245,7 +242,7 @@ def _pairs(field: Any, count: int) -> list[Pair]:
         return unpack(numbers, count) if found else absent
 
     def strings(name: bytes, capacity: int = _COLUMN_BYTES) -> tuple[bytes, list[int]]:
-        joined = _new_uncleared(_CHARS, capacity)
+        joined = new_uncleared(_CHARS, capacity)
         size = lib.drax_field_column_copy(field, name, numbers, joined, capacity)
         if size > capacity:
             return strings(name, size)

@@ -18,7 +18,6 @@ from .errors import Closed, InUse, Timeout, Unavailable, Usage
 
 Path = str | os.PathLike[str]
 
-ffi.cdef("void free(void *memory);")
 _free = ffi.dlopen(None).free
 _TEXT = ffi.typeof("char **")
 _NODE = ffi.typeof("drax_node_t **")

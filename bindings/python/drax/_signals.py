@@ -16,7 +16,6 @@ from typing import Any
 
 from ._native import ffi, symbols
 
-ffi.cdef("int sigaction(int number, const void *action, void *found);")
 _sigaction = ffi.dlopen(None).sigaction
 _ACTION = ffi.typeof("void *[32]")  # larger than a struct sigaction, which begins with the handler
 _ADDRESS = ffi.typeof("void *")

@@ -1,6 +1,5 @@
 """Sleeps until a descriptor is readable: in a thread, or in a greenlet of gevent or eventlet."""
 
-import asyncio
 import contextlib
 import math
 import os
@@ -11,11 +10,6 @@ from typing import Any
 
 from ._native import ffi
 
-ffi.cdef(
-    "struct pollfd { int fd; short events; short revents; };"
-    "int poll(struct pollfd *fds, unsigned long count, int timeout_ms);"
-    "int eventfd(unsigned int count, int flags);"
-)
 _libc = ffi.dlopen(None)
 _poll = _libc.poll  # gevent replaces select.poll, and eventlet removes it
 _eventfd = _libc.eventfd  # not every build of Python has os.eventfd
@@ -72,9 +66,17 @@ def sleep(fd: int, seconds: float) -> None:
             thread_sleep(fd, seconds)
 
 
+def running_loop() -> Any:
+    """This thread's asyncio loop, or None. Importing asyncio would double the time of our import.
+
+    Another thread may be importing it, and this thread then has no loop yet."""
+    find = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
+    return find and find()
+
+
 def brief_wait_ms() -> int:
     """How long the caller may wait inside libdrax: 0 if that would stop tasks or greenlets."""
-    if asyncio._get_running_loop() or _gevent() or _eventlet():
+    if running_loop() or _gevent() or _eventlet():
         return 0
     return BRIEF_WAIT_MS
 

@@ -344,6 +344,9 @@ def put(
     not exist. With `if_index`, `ttl` and `lease` apply only to a key that is created.
     `fence`: raises LockLost unless this lock is still held.
     """
+    if lease is None and if_index is None and not keep_lease and fence is None:
+        ttl_ms = None if ttl is None else milliseconds(ttl, "ttl")
+        return (yield from self._engine.put(encode(key), encode(value, "a value"), ttl_ms, timeout))
     keep_lease = keep_lease and if_index != 0
     if if_index is None or not keep_lease:
         what = parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index, keep_lease=keep_lease)

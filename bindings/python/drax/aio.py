@@ -17,7 +17,7 @@ from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
 from ._engine import Steps
 from ._node import Path
 from ._sleep import now
-from ._steps import suspend
+from ._tasks import suspend
 from ._values import Change, Text, encode, prefix_range
 from .errors import Closed, Error
 

@@ -18,8 +18,8 @@ from drax import _engine, _native, _sleep, _steps
 PATIENCE_S = 60
 # Counts from before the import, because the package keeps some functions in tables.
 COUNT = """
-import cffi, concurrent.futures, sys
-calls, dlopen = [], cffi.FFI.dlopen
+import _cffi_backend, concurrent.futures, sys
+calls = []
 class Counting:
     def __init__(self, library):
         self.library = library
@@ -28,7 +28,10 @@ class Counting:
     def __getattr__(self, name):
         found = getattr(self.library, name)
         return (lambda *given: (calls.append(name), found(*given))[1]) if callable(found) else found
-cffi.FFI.dlopen = lambda self, name: Counting(dlopen(self, name))
+class Counted(_cffi_backend.FFI):
+    def dlopen(self, name):
+        return Counting(super().dlopen(name))
+_cffi_backend.FFI = Counted
 import drax
 drax._sleep.BRIEF_WAIT_MS = 60_000  # so that a slow response does not change the count
 db = drax.connect(sys.argv[1], timeout=60)
@@ -91,6 +94,22 @@ class Calls(unittest.TestCase):
                 self.assertIsNone(db.get("k1", revision=index))
                 self.assertRaises(drax.Error, db.get, "k" * 5000)
         self.assertEqual(db._engine.client._uses, set())
+
+    def test_a_put_is_the_same_whether_or_not_its_index_comes_at_once(self) -> None:
+        db = self.enterContext(drax.local(timeout=PATIENCE_S))
+        for wait_ms in 0, 1000 * PATIENCE_S:
+            with self.subTest(wait_ms), mock.patch.object(_sleep, "BRIEF_WAIT_MS", wait_ms):
+                index = db.put("k", b"\xff", ttl=3600)
+                found = db.pair("k")
+                self.assertEqual((found.value, found.index), (b"\xff", index))
+                self.assertGreater(found.ttl, 3000)
+                self.assertRaises(drax.Error, db.put, "k" * 5000, "v")
+        self.assertEqual(db._engine.client._uses, set())
+
+    def test_the_import_leaves_asyncio_and_the_c_parser_alone(self) -> None:
+        program = "import drax, sys; print({'asyncio', 'cffi'} & set(sys.modules), drax.aio.open)"
+        printed = subprocess.check_output([sys.executable, "-c", program], text=True)
+        self.assertTrue(printed.startswith("set() <function open"), printed)
 
     def test_a_response_may_come_after_the_brief_wait(self) -> None:
         db = self.enterContext(drax.local(timeout=PATIENCE_S))
