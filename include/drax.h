@@ -1270,9 +1270,10 @@ DRAX_API int64_t drax_future_put(drax_t *self, const char *key, size_t key_size,
                                  drax_future_t **out);
 
 /* As drax_get_try, but it copies the value to `value`, and returns its size. DRAX_ERR_FULL: the get
- * would wait, or the value exceeds `capacity`. */
+ * would wait, or the value exceeds `capacity`. Only the second case leaves a result in *out. */
 DRAX_API int drax_get_try_copy(drax_t *self, const char *key, size_t key_size,
-                               const drax_options_t *options, char *value, size_t capacity);
+                               const drax_options_t *options, char *value, size_t capacity,
+                               drax_result_t **out);
 
 #ifdef __cplusplus
 }

@@ -160,12 +160,12 @@ int64_t drax_future_put(drax_t *self, const char *key, size_t key_size, const ch
 }
 
 int drax_get_try_copy(drax_t *self, const char *key, size_t key_size, const drax_options_t *options,
-                      char *value, size_t capacity) {
-    drax_result_t *result;
-    const int outcome = drax_get_try(self, key, key_size, options, &result);
+                      char *value, size_t capacity, drax_result_t **out) {
+    const int outcome = drax_get_try(self, key, key_size, options, out);
     if (outcome != 0)
         return outcome == DRAX_WOULD_WAIT ? DRAX_ERR_FULL : outcome;
-    const int size = value_copy(result, value, capacity);
-    drax_result_destroy(&result);
+    const int size = value_copy(*out, value, capacity);
+    if (size >= 0)
+        drax_result_destroy(out);
     return size;
 }

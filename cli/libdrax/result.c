@@ -38,23 +38,28 @@ typedef struct tree {
     msgpack_zone *zone;
 } tree_t;
 
-static msgpack_object scalar_of(const item_t *item) {
-    const msgpack_object_bin bytes = {(uint32_t) item->bytes.size, (const char *) item->bytes.data};
-    switch (item->type) {
-    case ITEM_NIL:
-        return (msgpack_object){.type = MSGPACK_OBJECT_NIL};
-    case ITEM_BOOL:
-        return (msgpack_object){MSGPACK_OBJECT_BOOLEAN, {.boolean = item->number}};
-    case ITEM_UINT:
-        return (msgpack_object){MSGPACK_OBJECT_POSITIVE_INTEGER, {.u64 = item->number}};
-    case ITEM_INT:
-        return (msgpack_object){MSGPACK_OBJECT_NEGATIVE_INTEGER, {.i64 = item->negative}};
-    case ITEM_STR:
-        return (msgpack_object){MSGPACK_OBJECT_STR, {.bin = bytes}};
-    case ITEM_BIN:
-        return (msgpack_object){MSGPACK_OBJECT_BIN, {.bin = bytes}};
-    default: /* DRAX_FIELD_OTHER, whose value nobody can read */
-        return (msgpack_object){.type = MSGPACK_OBJECT_EXT};
+static const msgpack_object_type object_types[] = {
+    [ITEM_NIL] = MSGPACK_OBJECT_NIL,
+    [ITEM_BOOL] = MSGPACK_OBJECT_BOOLEAN,
+    [ITEM_UINT] = MSGPACK_OBJECT_POSITIVE_INTEGER,
+    [ITEM_INT] = MSGPACK_OBJECT_NEGATIVE_INTEGER,
+    [ITEM_FLOAT] = MSGPACK_OBJECT_FLOAT64,
+    [ITEM_STR] = MSGPACK_OBJECT_STR,
+    [ITEM_BIN] = MSGPACK_OBJECT_BIN,
+    [ITEM_EXT] = MSGPACK_OBJECT_EXT,
+    [ITEM_ARRAY] = MSGPACK_OBJECT_ARRAY,
+    [ITEM_MAP] = MSGPACK_OBJECT_MAP,
+};
+
+/* No function of drax.h gives the value of any other type. */
+static void scalar_set(msgpack_object *out, const item_t *item) {
+    if (item->type == ITEM_STR || item->type == ITEM_BIN) {
+        out->via.bin.size = (uint32_t) item->bytes.size;
+        out->via.bin.ptr = (const char *) item->bytes.data;
+    } else if (item->type == ITEM_BOOL) {
+        out->via.boolean = item->number;
+    } else if (item->type == ITEM_UINT) {
+        out->via.u64 = item->number;
     }
 }
 
@@ -64,8 +69,9 @@ static answer_kind_t object_read(tree_t *self, msgpack_object *out, unsigned dep
     item_t item;
     if (unpack_item(&self->rest, &item) != 0)
         return ANSWER_MALFORMED;
+    out->type = object_types[item.type];
     if (item.type != ITEM_ARRAY && item.type != ITEM_MAP) {
-        *out = scalar_of(&item);
+        scalar_set(out, &item);
         return ANSWER_OK;
     }
     const size_t count = item.type == ITEM_MAP ? 2 * item.count : item.count;
@@ -76,9 +82,10 @@ static answer_kind_t object_read(tree_t *self, msgpack_object *out, unsigned dep
     void *children = msgpack_zone_malloc(self->zone, count * sizeof(msgpack_object));
     if (!children)
         return ANSWER_NO_MEMORY;
-    *out = item.type == ITEM_MAP
-               ? (msgpack_object){MSGPACK_OBJECT_MAP, {.map = {(uint32_t) item.count, children}}}
-               : (msgpack_object){MSGPACK_OBJECT_ARRAY, {.array = {(uint32_t) count, children}}};
+    if (item.type == ITEM_MAP)
+        out->via.map = (msgpack_object_map){(uint32_t) item.count, children};
+    else
+        out->via.array = (msgpack_object_array){(uint32_t) count, children};
     answer_kind_t kind = ANSWER_OK;
     for (size_t i = 0; kind == ANSWER_OK && i < count; i++)
         kind = object_read(self, (msgpack_object *) children + i, depth + 1);

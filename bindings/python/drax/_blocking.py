@@ -219,14 +219,12 @@ class Client(_store.Store):
         revision: int | None = None,
         timeout: float | None = None,
     ) -> bytes | None:
-        # A direct get takes less time than the generators of the usual path.
-        if self._engine.has_direct_gets and revision is None and timeout is None:
-            found = self._engine.value_direct(encode(key), stale)
-            if found is not Direct.WOULD_WAIT:
-                yield_to_greenlets()
-                return default if found is Direct.ABSENT else found
-        steps = _store.get(self, key, default, stale=stale, revision=revision, timeout=timeout)
-        return block(steps)
+        # As _store.get, whose generator would take as long as a direct get itself.
+        found = _store.value_at_once(self, key, stale, revision, timeout)
+        if found is Direct.WOULD_WAIT:
+            return block(_store.value_awaited(self, key, default, stale, revision, timeout))
+        yield_to_greenlets()
+        return default if found is Direct.ABSENT else found
 
     pair = _method(_store.pair)
     exists = _method(_store.exists)

@@ -296,13 +296,21 @@ class Engine:
         return error
 
     def value_direct(self, key: bytes, stale: bool) -> bytes | Direct:
-        """As `get_direct` for a small value, in one call. The caller must let other tasks run."""
+        """As `get_direct` for a value, mostly in one call. The caller must let other tasks run."""
         self.enter()
-        room, options = _native.new_uncleared(_native.VALUE), _native.STALE if stale else ffi.NULL
-        request = key, len(key), options, room, _native.VALUE_BYTES
-        size = self.client.call(lib.drax_get_try_copy, *request)
-        if size >= 0:
-            return _native.unpack(room, size)
+        room, out = _native.new(_native.VALUE), _native.new(_native.RESULT_POINTER)
+        options = _native.STALE if stale else ffi.NULL
+        try:
+            size = self.client.call(
+                lib.drax_get_try_copy, key, len(key), options, room, _native.VALUE_BYTES, out
+            )
+            if size >= 0:
+                return _native.unpack(room, size)
+            if out[0]:
+                return _native.result_value(out[0])
+        finally:
+            if out[0]:
+                lib.drax_result_destroy(out)
         if size == KeyNotFound.code:
             return Direct.ABSENT
         if size != Full.code:

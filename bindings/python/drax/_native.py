@@ -27,7 +27,7 @@ _HERE = pathlib.Path(__file__).parent
 
 ffi: Any = _declared
 new, unpack, _from_buffer = ffi.new, ffi.unpack, ffi.from_buffer
-new_uncleared = ffi.new_allocator(should_clear_after_alloc=False)
+_new_uncleared = ffi.new_allocator(should_clear_after_alloc=False)
 
 FOREVER = 2**64 - 1
 ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
@@ -242,7 +242,7 @@ def _pairs(field: Any, count: int) -> list[Pair]:
         return unpack(numbers, count) if found else absent
 
     def strings(name: bytes, capacity: int = _COLUMN_BYTES) -> tuple[bytes, list[int]]:
-        joined = new_uncleared(_CHARS, capacity)
+        joined = _new_uncleared(_CHARS, capacity)
         size = lib.drax_field_column_copy(field, name, numbers, joined, capacity)
         if size > capacity:
             return strings(name, size)

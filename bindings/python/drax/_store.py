@@ -9,7 +9,7 @@ from typing import Any, SupportsIndex
 from . import _node, _signals
 from . import txn as parts
 from ._engine import Direct, Engine, Steps, Wait
-from ._native import lib, result_pair, result_value
+from ._native import lib, result_pair
 from ._sleep import now
 from ._steps import block
 from ._values import (
@@ -143,12 +143,33 @@ def get(
 
     `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
     """
-    engine = self._engine
-    if engine.has_direct_gets and revision is None:
-        found = yield from engine.get_direct(lib.drax_get_try, key, stale, timeout, result_value)
-        if found is not Direct.WOULD_WAIT:
-            return default if found is Direct.ABSENT else found
-    value = yield from engine.get(encode(key), bool(stale), optional(revision, "revision"), timeout)
+    found = value_at_once(self, key, stale, revision, timeout)
+    if found is Direct.WOULD_WAIT:
+        return (yield from value_awaited(self, key, default, stale, revision, timeout))
+    yield None  # or a loop of gets would starve the other tasks, and could not be cancelled
+    return default if found is Direct.ABSENT else found
+
+
+def value_at_once(
+    self: Store, key: Text, stale: bool, revision: int | None, timeout: float | None
+) -> bytes | Direct:
+    if not self._engine.has_direct_gets or revision is not None:
+        return Direct.WOULD_WAIT
+    if timeout is not None:
+        self._engine.seconds(timeout)  # an invalid timeout raises on either path
+    return self._engine.value_direct(encode(key), stale)
+
+
+def value_awaited(
+    self: Store,
+    key: Text,
+    default: bytes | None,
+    stale: bool,
+    revision: int | None,
+    timeout: float | None,
+) -> Steps[bytes | None]:
+    at = optional(revision, "revision")
+    value = yield from self._engine.get(encode(key), bool(stale), at, timeout)
     return default if value is None else value
 
 
