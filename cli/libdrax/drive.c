@@ -432,6 +432,8 @@ void client_node_serve(drax_t *self, uint64_t deadline_ms) {
     connection_t *own = &self->connections[0];
     if (!own->line || !self->unsent || self->connection_count > 1)
         return;
+    if (self->pending_count > 1) /* the node's own threads make larger batches of them */
+        return;
     const uint64_t now_ms = clock_now_ms(), line = own->hooks->id(own->line);
     router_send(self, now_ms);
     own->line_used = false;
