@@ -41,6 +41,9 @@ void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot) {
         peer->rival = 0; /* it has been accepted as the member */
     if (!peer->boot) {
         peer->boot = boot;
+        /* A joining node is connected before it has a log, so it has dropped the first probe. */
+        if (peer->state == PROGRESS_PROBE && !raft_voter(self, peer->id))
+            progress_probe(peer, true);
         return;
     }
     peer->former = peer->boot;
