@@ -1245,7 +1245,8 @@ DRAX_API int drax_options_items_set(drax_options_t *self, const drax_item_t *map
 
 /* As drax_future_poll, but first waits up to `wait_ms` for the outcome, or until drax_interrupt. A
  * result is written as by drax_field_items, and is borrowed from the future. The caller drives the
- * client while it waits, which is faster than to sleep on a notifier. */
+ * client while it waits, which is faster than to sleep on a notifier. With an embedded node, it may
+ * outlast `wait_ms` by one sync (drax_node_store). */
 DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result,
                               size_t capacity);
 

@@ -111,8 +111,8 @@ typedef enum { DRAX_PORT_CLIENTS, DRAX_PORT_PEERS } drax_node_port_t;
  *
  * The node asks repeatedly. Keep the socket open until drax_node_stop has returned, or until it has
  * been neither named nor used for 30 s. Called by the node's threads, and by
- * those of its clients: it must be thread-safe, must not wait, and must not call the node or a
- * client. */
+ * those of its clients: it must be thread-safe, must not wait, must not take a lock that callers
+ * hold, and must not call the node or a client. */
 typedef bool drax_node_route_fn(void *hint, drax_node_port_t port, const char *address, char *path,
                                 size_t path_size);
 
@@ -127,9 +127,10 @@ DRAX_API void drax_node_options_transport_set(drax_node_options_t *self, drax_no
 typedef enum { DRAX_LOG_ERROR, DRAX_LOG_WARNING, DRAX_LOG_INFO, DRAX_LOG_DEBUG } drax_log_level_t;
 
 /* Gets the node's log: `actor` is "storage", "raft" or "gateway", `text` one line of printable
- * characters without a newline; both are borrowed. A node calls it a moment after the event, on a
- * thread that does nothing else. It may use the node and its clients, but must not stop the node.
- * If it falls 4096 lines behind, lines are dropped. drax_node_stop waits for the last call. */
+ * characters without a newline; both are borrowed. It must be thread-safe. A running node calls it
+ * a moment after the event, on a thread that does nothing else, so it may use the node and its
+ * clients, but must not stop the node. If it falls 4096 lines behind, lines are dropped.
+ * drax_node_stop waits for the last call, so destroy a client that it uses only after that. */
 typedef void drax_node_log_fn(void *hint, drax_log_level_t level, const char *actor,
                               const char *text);
 

@@ -45,7 +45,7 @@ typedef struct life_options {
     link_queue_t *const *queues;
     /* Called once, when the actor can do its part. */
     void (*ready)(void *hint);
-    /* Called now and then within a turn that takes long, and before a sync; may be NULL. */
+    /* Called now and then within a turn that takes long, and before a write; may be NULL. */
     void (*busy)(void *hint);
     /* Called in the raft actor's turns until it is ready, with what keeps the node from joining a
      * cluster, or with "" if nothing does; may be NULL. */

@@ -18,7 +18,7 @@ typedef enum { TRANSPORT_CLIENTS, TRANSPORT_PEERS, TRANSPORT_PORTS } transport_p
 typedef struct transport {
     char listen[TRANSPORT_PORTS][ENDPOINT_BYTES]; /* the ipc:// endpoints to bind */
     /* Writes the ipc:// endpoint that leads to `port` of the node at `address`. Returns false if
-     * there is none at the moment. The threads of all actors call it. */
+     * there is none at the moment. Any thread that takes a turn may call it. */
     bool (*route)(void *hint, transport_port_t port, const char *address, char out[ENDPOINT_BYTES]);
     void *hint;
 } transport_t;

@@ -48,12 +48,13 @@ static void *thread_main(void *hint) {
     return nullptr;
 }
 
-/* The last thread has released the lock for good, so the join is short. Without a new thread, the
- * lines stay queued until the next line or flush. */
-static void thread_renew(log_relay_t *self) {
-    if (self->joinable)
-        (void) pthread_join(self->thread, nullptr);
-    self->running = self->joinable = thread_start(&self->thread, thread_main, self);
+/* Nobody joins the thread, because its end runs the destructors of the program's thread-local data.
+ * If it cannot be created, the lines stay queued until the next line or flush. */
+static void thread_begin(log_relay_t *self) {
+    pthread_t thread;
+    self->running = thread_start(&thread, thread_main, self);
+    if (self->running)
+        (void) pthread_detach(thread);
 }
 
 void log_relay_sink(void *hint, log_level_t level, const char *actor, const char *text) {
@@ -73,7 +74,7 @@ void log_relay_sink(void *hint, log_level_t level, const char *actor, const char
         self->dropped++;
     }
     if (!self->running)
-        thread_renew(self);
+        thread_begin(self);
     pthread_mutex_unlock(&self->lock);
 }
 
@@ -96,10 +97,4 @@ void log_relay_open(log_relay_t *self, drax_node_log_fn *log, void *hint) {
                           .lock = PTHREAD_MUTEX_INITIALIZER,
                           .changed = PTHREAD_COND_INITIALIZER};
     STAILQ_INIT(&self->lines);
-}
-
-void log_relay_close(log_relay_t *self) {
-    if (self->joinable)
-        (void) pthread_join(self->thread, nullptr);
-    self->joinable = false;
 }

@@ -23,16 +23,14 @@ typedef struct log_relay {
     pthread_cond_t changed;
     STAILQ_HEAD(, relayed) lines;
     uint64_t queued, passed, dropped;
-    pthread_t thread;
-    bool joinable, running;
+    bool running;
 } log_relay_t;
 
 void log_relay_open(log_relay_t *self, drax_node_log_fn *log, void *hint);
-/* After log_relay_flush, when nothing logs any more. */
-void log_relay_close(log_relay_t *self);
 /* `hint` is the relay. */
 log_sink_fn log_relay_sink;
-/* Returns when the callback has had all earlier lines. */
+/* Returns when the callback has had all earlier lines. If nothing logs any more, the relay may be
+ * freed then. */
 void log_relay_flush(log_relay_t *self);
 
 #endif

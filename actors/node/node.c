@@ -134,26 +134,32 @@ static bool node_over(const drax_node_t *self) {
     return self->over;
 }
 
+static void wait_end(void *node) {
+    pthread_mutex_unlock(&((drax_node_t *) node)->lock);
+    node_unref(node);
+}
+
 /* Waits until `reached`, until the node is over or being stopped, or until the time is up. */
 static int node_wait(drax_node_t *self, bool (*reached)(const drax_node_t *), uint64_t timeout_ms,
                      char *detail, size_t detail_size) {
     uint64_t deadline_ms = deadline_after(timeout_ms);
-    bool in_time = true;
     snprintf(detail, detail_size, "%s", "");
     if (self->process != getpid())
         return DRAX_ERR_CLOSED;
     pthread_mutex_lock(&self->lock);
     self->references++;
-    while (!reached(self) && !node_over(self) && !node_stopping(self) && in_time)
-        in_time = condition_wait(&self->changed, &self->lock, deadline_ms);
+    pthread_cleanup_push(wait_end, self);
+    while (!reached(self) && !node_over(self) && !node_stopping(self) &&
+           condition_wait(&self->changed, &self->lock, deadline_ms))
+        ;
+    pthread_cleanup_pop(0);
     int error = node_stopping(self) ? DRAX_ERR_CLOSED
                 : node_over(self)   ? self->error
                 : !reached(self)    ? DRAX_ERR_TIMEOUT
                                     : 0;
     if (detail_size > 0)
         snprintf(detail, detail_size, "%s", error == self->error ? self->detail : "");
-    pthread_mutex_unlock(&self->lock);
-    node_unref(self);
+    wait_end(self);
     return error;
 }
 
@@ -195,10 +201,12 @@ bool drax_node_leave(drax_node_t *self, uint64_t timeout_ms) {
     bool in_time = true;
     while (!node_over(self) && in_time)
         in_time = condition_wait(&self->changed, &self->lock, MIN_OF(deadline_ms, self->stop_ms));
-    const bool done = node_over(self) || clock_now_ms() >= self->stop_ms;
-    if (done && !node_over(self))
+    const bool over = node_over(self), done = over || clock_now_ms() >= self->stop_ms;
+    if (done && !over)
         host_stop(self->host, STOP_FORCED);
     pthread_mutex_unlock(&self->lock);
+    if (over) /* after SIGTERM, the process ends next */
+        log_relay_flush(&self->relay);
     return done;
 }
 
@@ -460,7 +468,6 @@ static void threads_join(drax_node_t *self) {
     if (self->host)
         scheduler_join(host_scheduler(self->host));
     log_relay_flush(&self->relay);
-    log_relay_close(&self->relay);
     home_anchor_close(&self->anchor);
     notice_close(&self->notice, NULL);
     for (size_t i = 0; i < NODE_LOCKS; i++) /* where no actor was there to do it */

@@ -65,7 +65,7 @@ typedef struct storage_options {
     uint32_t voters;       /* the setting; 0: this is no fleet */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */
     bool salvage;
-    /* Called now and then within a turn that takes long, and before a sync; may be NULL. */
+    /* Called now and then within a turn that takes long, and before a write; may be NULL. */
     void (*busy)(void *hint);
     void *hint;
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */

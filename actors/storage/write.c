@@ -280,7 +280,6 @@ static void sync_begin(storage_actor_t *self, bool on_thread) {
     if (on_thread) {
         worker_submit(self->syncer, &sync->job);
     } else {
-        storage_watchdog_feed(&self->options); /* so that its messages do not wait for the disk */
         sync_run(&sync->job);
         sync_done(&sync->job);
     }
@@ -295,8 +294,10 @@ int storage_sync_turn(storage_actor_t *self) {
 }
 
 int storage_sync_wait(storage_actor_t *self) {
-    if (self->writes.sync.stage == SYNC_RUNNING)
+    if (self->writes.sync.stage == SYNC_RUNNING) {
+        storage_watchdog_feed(&self->options);
         worker_wait(self->syncer);
+    }
     if (self->writes.sync.stage == SYNC_ENDED) {
         sync_finish(self);
         self->busy = true; /* its entries may be applied now */
@@ -347,6 +348,7 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     if (writes_unsynced(&self->writes) || (self->writes.blocked && now_ms < self->writes.retry_ms))
         return 0;
+    storage_watchdog_feed(&self->options); /* so that what it has sent does not wait for the disk */
     /* The segment is open, so an append would also succeed after it has been deleted. */
     int rc = fs_guard_check(self->options.fs->guard);
     if (rc)

@@ -4,9 +4,7 @@
  * on purpose (link.c says why for each). Knows frames and endpoints; decodes and encodes through
  * codec.h. A send never blocks and never queues to a peer that is not connected (ZMQ_IMMEDIATE):
  * what cannot go now is dropped with DRAX_EAGAIN, because every protocol above repeats what
- * matters. Over inproc, two things differ: messages wait for a neighbour that is not there yet, and
- * once it is gone its outlets do not find its successor; actors that are threads start and stop
- * together.
+ * matters.
  */
 #ifndef DRAX_BROKER_LINK_H
 #define DRAX_BROKER_LINK_H
@@ -19,7 +17,7 @@
 typedef struct link_inbox link_inbox_t;
 typedef struct link_outlet link_outlet_t;
 
-/* ipc or inproc; tcp between nodes, where an outlet for large messages alone must be told. */
+/* ipc; tcp between nodes, where an outlet for large messages alone must be told. */
 typedef enum { LINK_LOCAL, LINK_PEER, LINK_PEER_LARGE } link_scope_t;
 
 /* Binds (for tcp see endpoint_tcp_bind). `detail` gets a sentence that names the endpoint on

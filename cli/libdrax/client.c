@@ -166,6 +166,12 @@ void client_lock(drax_t *self) {
     (void) pthread_mutex_lock(&self->lock);
 }
 
+int client_cancel_exchange(int state) {
+    const int previous = cancel_state;
+    cancel_state = state;
+    return previous;
+}
+
 void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms) {
     (void) pthread_setcancelstate(cancel_state, NULL);
     (void) condition_wait(condition, &self->lock, until_ms);

@@ -200,6 +200,8 @@ void client_enter(drax_t *self);
 void client_exit(drax_t *self);
 /* As client_enter, for a client that this process is already using. */
 void client_lock(drax_t *self);
+/* Sets the cancel state to which client_exit returns, and gives the previous one. */
+int client_cancel_exchange(int state);
 /* As condition_wait with the lock, but the thread can be cancelled meanwhile. */
 void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms);
 /* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */
@@ -233,10 +235,10 @@ void client_waiters_tell_all(drax_t *self);
 void client_nudge(drax_t *self);
 /* The same, and when nobody drives, takes a turn without waiting. */
 void client_flush(drax_t *self);
-/* For a caller that is about to wait for a call with this deadline. If its node is in this process,
- * it sends the call and takes the node's turns itself, with the lock free. It must go on with
- * client_drive_until. */
-void client_node_serve(drax_t *self, uint64_t deadline_ms);
+/* For a caller that is about to wait for the call that was submitted last. If its node is in this
+ * process, it sends the call and takes the node's turns itself, with the lock free. It must go on
+ * with client_drive_until. */
+void client_node_serve(drax_t *self);
 /* What the client's own threads do, until drax_destroy. */
 void *client_thread_drive(void *client);
 void *client_thread_call_back(void *client);

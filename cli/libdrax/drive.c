@@ -20,6 +20,7 @@
  * the server still knows the answer of each write that may be sent again.
  *  3. While anybody waits, there is a driver, or the first of them has been woken to become it.
  *  4. A thread can be cancelled only before a call and in a wait, which then gives up its part.
+ *     It cannot be cancelled within a callback.
  */
 #include <assert.h>
 #include <time.h>
@@ -153,7 +154,7 @@ static void caller_cancelled(void *hint) {
 int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
     int error;
     awaited_t awaited = {self, call};
-    client_node_serve(self, call->deadline_ms);
+    client_node_serve(self);
     pthread_cleanup_push(caller_cancelled, &awaited);
     do
         error = client_drive_until(self, client_call_done, call, call->deadline_ms);
@@ -428,17 +429,18 @@ int client_drive_until(drax_t *self, client_reached_fn *reached, const void *wha
 }
 
 /* Sending is safe beside a driver, because a line is no socket. A client instance has sockets too. */
-void client_node_serve(drax_t *self, uint64_t deadline_ms) {
+void client_node_serve(drax_t *self) {
     connection_t *own = &self->connections[0];
-    if (!own->line || !self->unsent || self->connection_count > 1)
+    const call_t *call = self->unsent;
+    if (!own->line || !call || call->next || self->connection_count > 1 || self->interrupted)
         return;
     if (self->pending_count > 1) /* the node's own threads make larger batches of them */
         return;
+    /* A disk that hangs must hold up neither a call with a short timeout, nor `status`. */
     const uint64_t now_ms = clock_now_ms(), line = own->hooks->id(own->line);
+    const bool patient = call->deadline_ms >= now_ms + CLIENT_PATIENT_MS && !call->describes_node;
     router_send(self, now_ms);
     own->line_used = false;
-    /* A caller that has shortened its timeout must not wait for a disk that hangs. */
-    const bool patient = deadline_ms >= now_ms + CLIENT_PATIENT_MS;
     (void) pthread_mutex_unlock(&self->lock);
     self->node->flush(self->released_hint, line, patient ? EFFORT_SYNC : EFFORT_QUICK);
     (void) pthread_mutex_lock(&self->lock);

@@ -93,6 +93,30 @@ static void a_patient_caller_syncs_its_own_puts(void **state) {
     drax_options_destroy(&hurried);
 }
 
+/* Another client's put may be due at any moment. */
+static void *status_main(void *store) {
+    while (!hanging)
+        if (drax_status(store, nullptr, nullptr) != 0)
+            return store;
+    return own_syncs ? store : nullptr;
+}
+
+static void status_does_not_sync_for_another_client(void **state) {
+    node_single_t *self = *state;
+    drax_t *other = node_store(self->node);
+    const pthread_t thread = host_thread(status_main, other);
+    drax_options_t *hurried = drax_options_new();
+    drax_options_timeout_set(hurried, 4000);
+    for (unsigned round = 0; round < 10; round++)
+        (void) puts_make(self->store, hurried);
+    hanging = 1;
+    void *failure;
+    assert_int_equal(pthread_join(thread, &failure), 0);
+    assert_null(failure);
+    drax_options_destroy(&hurried);
+    drax_destroy(&other);
+}
+
 static void an_event_loop_does_not_sync(void **state) {
     node_single_t *self = *state;
     own_syncs = 0;
@@ -264,6 +288,40 @@ static void cancelled_waits_leave_the_client_usable(void **state) {
         drax_lock_destroy(&locks[i]);
 }
 
+static void *end_wait_main(void *node) {
+    (void) drax_node_end_wait(node, DRAX_FOREVER, nullptr, 0);
+    return nullptr;
+}
+
+static void cancellation_test(void *outcome, int error, const char *, const drax_result_t *) {
+    (void) pthread_cancel(pthread_self());
+    pthread_testcancel();
+    *(atomic_int *) outcome = error;
+}
+
+static atomic_int callback_outcome = 1;
+
+static void *poll_main(void *store) {
+    if (drax_put_submit(store, "k", 1, "v", 1, nullptr, cancellation_test, &callback_outcome) == 0)
+        while (drax_poll(store, NODE_WAIT_MS) >= 0)
+            ;
+    return nullptr;
+}
+
+/* The teardown shows that the node and the client can still end. */
+static void a_wait_for_the_node_and_a_callback_survive_cancellation(void **state) {
+    node_single_t *self = *state;
+    const pthread_t threads[] = {host_thread(end_wait_main, self->node),
+                                 host_thread(poll_main, self->store)};
+    assert_int_equal(pthread_cancel(threads[0]), 0);
+    for (size_t i = 0; i < 2; i++) {
+        void *outcome;
+        assert_int_equal(pthread_join(threads[i], &outcome), 0);
+        assert_ptr_equal(outcome, PTHREAD_CANCELED);
+    }
+    assert_int_equal(callback_outcome, 0);
+}
+
 static void a_fork_beside_a_callers_turn_harms_nobody(void **state) {
     node_single_t *self = *state;
     const pthread_t thread = hang_begin(self->store);
@@ -323,6 +381,7 @@ int main() {
 #define WITH_PORTS(test) cmocka_unit_test_setup_teardown(test, ports_setup, teardown)
     const struct CMUnitTest tests[] = {
         PORTLESS(a_patient_caller_syncs_its_own_puts),
+        PORTLESS(status_does_not_sync_for_another_client),
         PORTLESS(an_event_loop_does_not_sync),
         WITH_PORTS(a_caller_of_a_node_with_ports_does_not_sync),
         PORTLESS(a_callers_sync_holds_up_no_other_thread),
@@ -332,6 +391,7 @@ int main() {
         PORTLESS(signals_wait_for_the_end_of_a_turn),
         PORTLESS(a_cancelled_caller_ends_its_turn),
         WITH_PORTS(cancelled_waits_leave_the_client_usable),
+        PORTLESS(a_wait_for_the_node_and_a_callback_survive_cancellation),
         PORTLESS(a_fork_beside_a_callers_turn_harms_nobody),
         cmocka_unit_test_setup_teardown(a_log_callback_may_call_the_node_and_take_the_callers_lock,
                                         logging_setup, teardown),

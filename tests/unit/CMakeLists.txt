@@ -22,6 +22,7 @@ foreach(name test_base test_journal_memory test_gateway_watch test_mail_memory)
   target_link_libraries(${name} PRIVATE memory_refused)
 endforeach()
 target_sources(test_memory PRIVATE ${CMAKE_SOURCE_DIR}/actors/draxd/memory.c)
+target_sources(test_log_relay PRIVATE ${CMAKE_SOURCE_DIR}/actors/node/log_relay.c)
 target_sources(test_standby_rules PRIVATE ${CMAKE_SOURCE_DIR}/actors/node/standby_rules.c)
 target_sources(test_disk_wait PRIVATE ${CMAKE_SOURCE_DIR}/actors/draxd/disk_wait.c)
 target_sources(test_child_exec PRIVATE

@@ -8,8 +8,8 @@
 
 #include <signal.h>
 
-/* The stack that a thread must have left. The deepest turn that was measured takes a third. */
-constexpr size_t BORROW_STACK_BYTES = 256 << 10;
+/* The stack that a thread must have left. The node's own threads were measured to use 144 KiB. */
+constexpr size_t BORROW_STACK_BYTES = 512 << 10;
 
 /* Returns false if the thread has too little stack left, or runs on a stack of unknown size, such
  * as a coroutine's. After true, pass `mask` to borrow_end. */

@@ -13,6 +13,7 @@
 typedef struct callback {
     struct callback *next;
     pthread_t thread;
+    int cancel_state;   /* of that thread, before the callback */
     const void *of;     /* a watch, a lock, or the client for a submitted call */
     const void *awaits; /* the object whose callback this thread waits for, or NULL */
 } callback_t;

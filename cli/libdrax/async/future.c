@@ -190,7 +190,7 @@ int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result,
         if (self->request && self->deadline_ms < until_ms)
             until_ms = self->deadline_ms; /* no turn ends a request in the backlog */
         if (!self->done)
-            client_node_serve(client, self->deadline_ms);
+            client_node_serve(client);
         (void) client_drive_until(client, future_done, self, until_ms);
         client_exit(client);
     }

@@ -146,7 +146,7 @@ int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lea
     call_t *attempt = self->attempt; /* after its end, another thread may begin the next one */
     awaited_t awaited = {self, attempt};
     int error;
-    client_node_serve(client, client_deadline(client->timeout_ms));
+    client_node_serve(client);
     pthread_cleanup_push(caller_cancelled, &awaited);
     error = client_drive_until(client, client_call_done, attempt, UINT64_MAX);
     pthread_cleanup_pop(0);

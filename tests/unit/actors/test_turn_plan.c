@@ -95,7 +95,7 @@ static void turn_go_on(const world_t *world, size_t index) {
         world_t next = *world;
         next.threads[index].place = IN_SYNC;
         next.threads[index].has_sent = false;
-        if (thread->has_sent) { /* scheduler_cover; any other call to the disk may hang too */
+        if (thread->has_sent) { /* scheduler_cover, which storage calls before it writes */
             mail_note(&next);
             cover_follow(&next, &next.threads[index], plan_cover(&next.plan, next.now_ms));
         }
