@@ -12,6 +12,7 @@
 #include "broker/thread.h"
 #include "cli/libdrax/endpoints/discovery.h"
 #include "cli/libdrax/features/keeper.h"
+#include "cli/libdrax/runtime/cancel.h"
 #include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/runtime/fork.h"
 #include "cli/libdrax/watch.h"
@@ -158,24 +159,9 @@ static void child_open(drax_t *self) {
         (void) zmq_ctx_shutdown(self->context); /* its node stayed in the parent */
 }
 
-/* The thread's own, while it holds a client's lock. It never holds two. */
-static thread_local int cancel_state;
-
 void client_lock(drax_t *self) {
-    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    cancel_defer();
     (void) pthread_mutex_lock(&self->lock);
-}
-
-int client_cancel_exchange(int state) {
-    const int previous = cancel_state;
-    cancel_state = state;
-    return previous;
-}
-
-void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms) {
-    (void) pthread_setcancelstate(cancel_state, NULL);
-    (void) condition_wait(condition, &self->lock, until_ms);
-    (void) pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
 }
 
 void client_enter(drax_t *self) {
@@ -190,7 +176,7 @@ void client_enter(drax_t *self) {
 
 void client_exit(drax_t *self) {
     (void) pthread_mutex_unlock(&self->lock);
-    (void) pthread_setcancelstate(cancel_state, NULL);
+    cancel_restore();
 }
 
 int client_refusal(const drax_t *self) {

@@ -200,10 +200,6 @@ void client_enter(drax_t *self);
 void client_exit(drax_t *self);
 /* As client_enter, for a client that this process is already using. */
 void client_lock(drax_t *self);
-/* Sets the cancel state to which client_exit returns, and gives the previous one. */
-int client_cancel_exchange(int state);
-/* As condition_wait with the lock, but the thread can be cancelled meanwhile. */
-void client_condition_wait(drax_t *self, pthread_cond_t *condition, uint64_t until_ms);
 /* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */
 int client_refusal(const drax_t *self);
 /* Starts the first `count` of `threads`, unless they run. DRAX_ERR_SYSTEM, with its detail set. */

@@ -31,6 +31,7 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
+#include "cli/libdrax/runtime/cancel.h"
 #include "cli/libdrax/watch.h"
 
 static void turn(drax_t *self, uint64_t until_ms, bool look);
@@ -379,7 +380,9 @@ static void waiter_wait(drax_t *self, const void *what, uint64_t until_ms) {
     self->waiters = &waiter;
     wakeup_send(&self->wakeup); /* the driver has a call to send, or a deadline to know of */
     pthread_cleanup_push(waiter_cancelled, &waiter);
-    client_condition_wait(self, &waiter.changed, until_ms);
+    cancel_restore();
+    (void) condition_wait(&waiter.changed, &self->lock, until_ms);
+    cancel_defer();
     pthread_cleanup_pop(0);
     waiter_remove(&waiter);
 }

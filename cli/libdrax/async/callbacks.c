@@ -3,14 +3,14 @@
 
 #include <assert.h>
 
-#include "cli/libdrax/client.h"
+#include "cli/libdrax/runtime/cancel.h"
 
 void callback_begin(callbacks_t *self, callback_t *callback, const void *of) {
     assert(of); /* NULL in `awaits` must match no callback */
     *callback = (callback_t){.next = self->first, .thread = pthread_self(), .of = of};
     self->first = callback;
     /* A cancelled thread would leave its stack in the list. */
-    callback->cancel_state = client_cancel_exchange(PTHREAD_CANCEL_DISABLE);
+    callback->cancel_state = cancel_exchange(PTHREAD_CANCEL_DISABLE);
 }
 
 void callback_end(callbacks_t *self, const callback_t *callback) {
@@ -20,7 +20,7 @@ void callback_end(callbacks_t *self, const callback_t *callback) {
         at = &(*at)->next;
     }
     *at = callback->next;
-    (void) client_cancel_exchange(callback->cancel_state);
+    (void) cancel_exchange(callback->cancel_state);
     (void) pthread_cond_broadcast(&self->ended);
 }
 
