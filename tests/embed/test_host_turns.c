@@ -10,7 +10,7 @@
 
 #include "tests/embed/host_helper.h"
 
-enum { PUTS = 200, SHORT_MS = 300, LOCK_TTL_MS = 1500, SMALL_STACK = 96 << 10 };
+enum { PUTS = 200, SHORT_MS = 300, LOCK_TTL_MS = 6000, SMALL_STACK = 96 << 10 };
 
 static thread_local unsigned own_syncs;
 static thread_local bool hangs_here, raises_here, in_sync;
@@ -186,7 +186,7 @@ static void a_sync_of_the_node_holds_up_only_storage(void **state) {
 /* The renewal is due during the hang, and must be on its way when the disk returns. */
 static void a_lock_is_renewed_beside_a_callers_sync(void **state) {
     node_single_t *self = *state;
-    drax_lock_t *lock = host_lock(self->store, "lock", 4 * LOCK_TTL_MS);
+    drax_lock_t *lock = host_lock(self->store, "lock", LOCK_TTL_MS);
     assert_int_equal(drax_lock_take(lock, 0), 0);
     const pthread_t thread = hang_begin(self->store);
     for (bool sent = false; !sent; usleep(20'000)) {

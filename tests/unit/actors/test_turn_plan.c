@@ -105,8 +105,8 @@ static void turn_go_on(const world_t *world, size_t index) {
         return;
     world_t spent = *world;
     spent.events--;
-    for (uint8_t at_ms = world->now_ms; at_ms <= LAST_MS; at_ms++)
-        turn_end(spent, index, at_ms, RISK_SYNC);
+    for (unsigned at_ms = world->now_ms; at_ms <= LAST_MS; at_ms++)
+        turn_end(spent, index, (uint8_t) at_ms, RISK_SYNC);
     if (thread->actor == HOSTED_STORAGE)
         turn_end(spent, index, 0, RISK_ANY);
     for (size_t to = 0; thread->place == IN_TURN && to < HOSTED_COUNT; to++) {
@@ -193,7 +193,7 @@ static bool is_new(const world_t *self) {
     if (seen[at])
         return false;
     seen[at] = hash;
-    assert_true(++states < SEEN_SLOTS / 4 * 3);
+    assert_true(++states < SEEN_SLOTS - SEEN_SLOTS / 4);
     return true;
 }
 
@@ -233,7 +233,7 @@ static void no_wake_up_is_lost_and_no_actor_runs_twice(void **) {
 
 static void actors_that_are_always_due_take_turns(void **) {
     plan_t plan = plan_new();
-    for (size_t i = 0; i < 2 * HOSTED_COUNT; i++) {
+    for (size_t i = 0; i < PLAN_TURNS; i++) {
         const size_t actor = plan_choose(&plan, RISK_ANY, 0, 1).actor;
         assert_int_equal(actor, i % HOSTED_COUNT);
         plan_done(&plan, actor, (next_turn_t){0, RISK_NONE});
