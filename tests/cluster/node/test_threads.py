@@ -47,15 +47,19 @@ class Threads(DraxTestCase):
         with socket.create_server((host, int(port))):
             self.assertEqual(node.start(wait=False).process.wait(30), 69)
 
-    def test_one_thread_that_hangs_is_noticed(self) -> None:
+    def test_actors_that_hang_beside_the_main_thread_are_noticed(self) -> None:
         node = self.node(flags=THREADS)
-        names = pathlib.Path(f"/proc/{node.pid_of('raft')}/task").glob("*/comm")
-        (raft,) = (int(name.parent.name) for name in names if name.read_text() == "raft\n")
-        self.assertEqual(ctypes.CDLL(None).ptrace(PTRACE_ATTACH, raft, None, None), 0)
+        pid = node.pid_of("raft")
+        names = pathlib.Path(f"/proc/{pid}/task").glob("*/comm")
+        named = {int(name.parent.name) for name in names if name.read_text() == "drax-actors\n"}
+        stopped = [thread for thread in named - {pid}
+                   if ctypes.CDLL(None).ptrace(PTRACE_ATTACH, thread, None, None) == 0]
+        self.assertGreaterEqual(len(stopped), 2)
         try:
             node.process.line_wait(lambda line: "actors has taken no turn" in line, 60)
         finally:
-            os.kill(raft, signal.SIGKILL)
-            while os.WIFSTOPPED(os.waitpid(raft, WAIT_ALL)[1]):
-                continue
+            os.kill(pid, signal.SIGKILL)
+            for thread in stopped:
+                while os.WIFSTOPPED(os.waitpid(thread, WAIT_ALL)[1]):
+                    continue
         put_until_done(node, "k", "v", 30)
