@@ -393,7 +393,7 @@ static void availability_turn(gateway_actor_t *self) {
     availability_t now = self->node.probe.availability;
     if (self->node.options.stats) { /* at once, because /readyz must agree with readiness */
         metric_set(&self->node.options.stats->gateway.availability, now);
-        metric_set(&self->node.options.stats->gateway.standing, gateway_standing(self));
+        gateway_readiness_publish(self, &self->node.options.stats->gateway);
     }
     if (now == before)
         return;

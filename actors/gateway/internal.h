@@ -65,7 +65,7 @@ struct gateway_actor {
      * look like a stall without one for a moment, and end the etcd port's watches. */
     bool disk_awaited;
     const char *silence;   /* as last logged (probe_silence) */
-    const char *awaited;   /* what the node's start waits for */
+    uint64_t awaited;      /* a hash of the sentence about what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
 
     buffer_t scratch, command;
@@ -102,6 +102,9 @@ standing_t gateway_standing(const gateway_actor_t *self);
 void gateway_client_turn(gateway_actor_t *self); /* tells raft when a client instance may end */
 bool gateway_standing_is_ready(const gateway_actor_t *self);
 bool gateway_ready(const void *hint); /* as in actor_ops_t */
+/* Adds the fields of `status` that say whether the node is ready, and why not. */
+void gateway_readiness_pack(const gateway_actor_t *self, map_t *status);
+void gateway_readiness_publish(const gateway_actor_t *self, stats_gateway_t *out);
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms);
 uint64_t gateway_readiness_deadline(const gateway_actor_t *self);
 

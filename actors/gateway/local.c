@@ -28,17 +28,9 @@ static uint64_t commit_told(const gateway_actor_t *self) {
     return open ? self->node.members.index - 1 : self->applied;
 }
 
-static void pack_text(map_t *map, const char *name, const char *text) {
-    buffer_t *out = map_entry(map, name);
-    if (text)
-        pack_key(out, text, strlen(text));
-    else
-        pack_nil(out);
-}
-
 static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, map_t *map) {
-    pack_text(map, "keys", keys->on ? "on" : keys->file ? "off" : "none");
-    pack_text(map, "key_file", asker == SENDER_LOCAL ? keys->file : NULL);
+    map_text(map, "keys", keys->on ? "on" : keys->file ? "off" : "none");
+    map_text(map, "key_file", asker == SENDER_LOCAL ? keys->file : NULL);
     buffer_t *out = map_entry(map, "server_keys");
     pack_array(out, keys->server_count);
     for (size_t i = 0; i < keys->server_count; i++)
@@ -56,15 +48,6 @@ static raft_role_t role_told(const gateway_node_t *node) {
     return outdated ? RAFT_FOLLOWER : node->raft.role;
 }
 
-/* The problem that the operator should fix first, or NULL. */
-static const char *problem_find(const gateway_node_t *node) {
-    if (node->options.mix[0]) /* an actor that is not understood also seems to be silent */
-        return node->options.mix;
-    if (probe_silence(&node->probe))
-        return probe_silence(&node->probe);
-    return node->raft.problem[0] ? node->raft.problem : NULL;
-}
-
 void gateway_client_pack(const gateway_node_t *node, map_t *status) {
     if (!gateway_is_client(node))
         return;
@@ -72,7 +55,7 @@ void gateway_client_pack(const gateway_node_t *node, map_t *status) {
     map_t map = map_begin(map_entry(status, "client_of"));
     map_uint(&map, "cluster", of->cluster);
     pack_id(&map, "leader", of->leader);
-    pack_text(&map, "member", of->member[0] ? of->member : nullptr);
+    map_text(&map, "member", of->member[0] ? of->member : nullptr);
     rpc_members(map_entry(&map, "members"), &node->client.members, nullptr);
     map_uint(&map, "members_index", node->client.members.index);
     if (node->options.routed)
@@ -115,13 +98,10 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
         map_bool(&map, "cluster_full", true);
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
-    pack_text(&map, "availability", availability_name(self->node.probe.availability));
-    map_str(&map, "standing", standing_name(gateway_standing(self)));
-    map_bool(&map, "ready", gateway_standing_is_ready(self));
-    map_bool(&map, "has_data", !self->node.lacks_data);
-    pack_text(&map, "storage", probe_storage_state(&self->node.probe));
+    map_text(&map, "availability", availability_name(self->node.probe.availability));
+    gateway_readiness_pack(self, &map);
+    map_text(&map, "storage", probe_storage_state(&self->node.probe));
     char reworded[LIMIT_LOG_LINE_BYTES];
-    pack_text(&map, "problem", gateway_advice(&self->node, reworded, problem_find(&self->node)));
     char digest[17]; /* of the state at `applied`; all 64 bits, so as text */
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
     map_str(&map, "digest", digest);
@@ -131,10 +111,10 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* does something wait for upgrade_finish? */
     map_bool(&map, "upgrade_due", self->node.members.level < LEVEL_LAST);
     keys_pack(self->node.options.keys, asker, &map);
-    pack_text(&map, "warning",
-              gateway_advice(&self->node, reworded, self->node.options.keys->warning));
-    pack_text(&map, "etcd_logins", logins[gateway_policy(&self->node)]);
-    pack_text(&map, "home", asker == SENDER_USER ? NULL : self->node.options.home);
+    map_text(&map, "warning",
+             gateway_advice(&self->node, reworded, self->node.options.keys->warning));
+    map_text(&map, "etcd_logins", logins[gateway_policy(&self->node)]);
+    map_text(&map, "home", asker == SENDER_USER ? NULL : self->node.options.home);
     stats_vitals_pack(self->node.options.stats, map_entry(&map, "vitals"));
     (void) map_entry(&map, "pools"); /* it names users, so it is for administrators */
     if (shares_find(self->shares, sender)->admin)

@@ -1,15 +1,18 @@
-/* readiness.c: where this node stands (standing.h), and what it logs until it is ready.
+/* readiness.c: where this node stands (standing.h), and the sentence that explains it.
  *
  * Rolling updates stop the next node as soon as this one is ready. The `ready addr=` line,
- * --ready-fd, READY=1, /readyz and `status` all report the standing that is found here. An embedded
- * node has started as soon as it knows a leader, and its program's waits read `status`.
+ * --ready-fd, READY=1, /readyz, `status` and the waits of an embedded node all report what is found
+ * here, and none of them decides again.
  *
  * Invariants
  *  1. Readiness never holds up a request: a learner serves clients too.
- *  2. No line logged here contains "ready", because scripts search the log for that word.
+ *  2. No sentence written here contains "ready", because scripts search the log for that word.
  */
-#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
+
+#include <xxhash.h>
 
 #include "actors/gateway/internal.h"
 #include "broker/base/minmax.h"
@@ -119,26 +122,156 @@ void gateway_client_turn(gateway_actor_t *self) {
     gateway_post(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CAUGHT_UP});
 }
 
-/* ---- the log ---- */
+/* ---- the explanation ---- */
 
-/* What a node that is not ready waits for. */
-static const char *awaited(const gateway_actor_t *self) {
-    const gateway_node_t *node = &self->node;
-    if (!node->raft_known || !gateway_reaches(node, ACTOR_STORAGE))
-        return "the storage and raft actors to start";
+typedef struct sentence {
+    char text[STATS_SENTENCE_BYTES];
+} sentence_t;
+
+/* The problem that the operator should fix first, or NULL. */
+static const char *problem_find(const gateway_node_t *node) {
+    if (node->options.mix[0]) /* an actor that is not understood also seems to be silent */
+        return node->options.mix;
+    if (probe_silence(&node->probe))
+        return probe_silence(&node->probe);
+    return node->raft.problem[0] ? node->raft.problem : nullptr;
+}
+
+/* The addresses of the voters, except for the member `own`. */
+static sentence_t voters_list(const config_t *members, uint64_t own) {
+    sentence_t list = members->count ? (sentence_t){"none"} : (sentence_t){"not known yet"};
+    size_t used = 0;
+    for (size_t i = 0; i < members->count && used < sizeof list.text; i++) {
+        const member_t *member = &members->members[i];
+        if (member->role == MEMBER_VOTER && member->id != own)
+            used += (size_t) snprintf(list.text + used, sizeof list.text - used, "%s%s",
+                                      used ? ", " : "", member->addr);
+    }
+    return list;
+}
+
+[[gnu::format(printf, 1, 2)]] static sentence_t sentence(const char *format, ...) {
+    sentence_t self;
+    va_list arguments;
+    va_start(arguments, format);
+    (void) vsnprintf(self.text, sizeof self.text, format, arguments);
+    va_end(arguments);
+    return self;
+}
+
+static sentence_t client_explain(const gateway_node_t *node) {
+    const message_client_of_t *of = &node->client.of;
+    const sentence_t voters = voters_list(&node->client.members, 0);
+    if (!of->leader)
+        return sentence("the node is a client instance, and no member with a leader answers "
+                        "(voters: %s)",
+                        voters.text);
+    if (!of->member[0])
+        return sentence("the node is a client instance that looks for a member (voters: %s)",
+                        voters.text);
+    const char *why = gateway_leader(node) ? "until it has caught up"
+                      : of->settled        ? "because the cluster is full"
+                                           : "and waits for the members to copy the data";
+    return sentence("the node is a client instance that uses the member %s, %s (voters: %s)",
+                    of->member, why, voters.text);
+}
+
+/* For a node that has a cluster. */
+static sentence_t member_explain(const gateway_node_t *node, standing_t standing) {
+    const bool spare = standing == STANDING_SPARE;
+    const bool learner = node->raft.role == RAFT_LEARNER && !spare;
+    const size_t voters = config_voters(&node->members);
+    const sentence_t others = voters_list(&node->members, node->raft.node);
+    if (!gateway_leader(node) && learner)
+        return sentence("the node is a learner that no leader has contacted: check that the voters "
+                        "are up and can connect to %s",
+                        node->options.raft_addr);
     if (!gateway_leader(node))
-        return "a leader";
-    if (node->raft.role != RAFT_LEARNER && gateway_too_few(node))
-        return "more instances, because the cluster has too few voters";
-    if (node->raft.role == RAFT_LEARNER && !node->options.voters)
-        return "this learner to catch up with the leader and become a voter";
-    if (node->raft.role == RAFT_LEARNER)
-        return "this learner to catch up with the leader and become a voter or a spare";
+        return sentence("the node knows no leader: an election needs %zu of %zu voters (other "
+                        "voters: %s)",
+                        voters / 2 + 1, voters, others.text);
+    if (learner)
+        return sentence("the node is a learner until it has caught up (voters: %s)", others.text);
     if (may_lack_acknowledged(&node->raft))
-        return "the leader to send what this node may have lost, so that it can vote";
-    if (!has_applied_its_place(self))
-        return "the latest membership to be committed and applied";
-    return "this node to catch up with the leader";
+        return sentence("the node cannot vote until the leader has sent what it may have lost");
+    if (standing == STANDING_CATCHING_UP)
+        return sentence("the node is a voter that is catching up (other voters: %s)", others.text);
+    const sentence_t count =
+        node->options.voters ? sentence("%zu of %zu wanted voters", voters, node->options.voters)
+                             : sentence("%zu", voters);
+    return sentence("the node is a %s, and the cluster has %s (%svoters: %s)",
+                    spare ? "spare" : "voter", count.text, spare ? "" : "other ", others.text);
+}
+
+/* What raft has last published about its search for a cluster, or "". */
+static sentence_t obstacle_read(const gateway_node_t *node) {
+    sentence_t self;
+    self.text[0] = '\0';
+    if (node->options.stats)
+        (void) stats_text_get(node->options.stats->raft.obstacle, sizeof self.text, self.text);
+    return self;
+}
+
+/* Where the node stands, and if it is not ready, what it waits for. */
+static sentence_t explain(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    const standing_t standing = gateway_standing(self);
+    const sentence_t obstacle = obstacle_read(node);
+    const char *problem = problem_find(node), *peers = node->options.peers;
+    char reworded[LIMIT_LOG_LINE_BYTES];
+    if (standing == STANDING_LEAVING)
+        return sentence("the node is stopping, and refuses calls%s",
+                        node->options.voters ? ". While the quorum needs it, it waits for a new "
+                                               "instance, for up to stop-wait"
+                                             : "");
+    if (standing == STANDING_CLIENT)
+        return client_explain(node);
+    if (problem || (obstacle.text[0] && !gateway_leader(node)))
+        return sentence("%s", gateway_advice(node, reworded, problem ? problem : obstacle.text));
+    if (!node->raft_known || !gateway_reaches(node, ACTOR_STORAGE))
+        return sentence("the node is starting, and waits for its storage and raft actors");
+    if (!node->raft.cluster || standing == STANDING_REMOVED)
+        return sentence("the node is not a member of a cluster yet (peers: %s)",
+                        peers && peers[0] ? peers : "none");
+    return member_explain(node, standing);
+}
+
+/* ---- reporting ---- */
+
+/* Only a fleet's deploy stops an old instance as soon as the program of a new one has begun. So
+ * elsewhere, a program may also use a learner. */
+static bool serves_program(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    if (node->options.voters)
+        return gateway_standing_is_ready(self);
+    return node->raft.cluster && config_member(&node->members, node->raft.node) &&
+           gateway_leader(node);
+}
+
+static size_t committed_voters(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    if (gateway_is_client(node))
+        return config_voters(&node->client.members);
+    return node->members.index <= node->raft.commit ? config_voters(&node->members) : 0;
+}
+
+void gateway_readiness_pack(const gateway_actor_t *self, map_t *status) {
+    const gateway_node_t *node = &self->node;
+    char reworded[LIMIT_LOG_LINE_BYTES];
+    map_str(status, "standing", standing_name(gateway_standing(self)));
+    map_bool(status, "ready", gateway_standing_is_ready(self));
+    map_bool(status, "serves", serves_program(self));
+    map_bool(status, "has_data", !node->lacks_data);
+    map_uint(status, "committed_voters", committed_voters(self));
+    map_bool(status, "too_few_voters", config_is_short(&node->members, node->options.voters));
+    map_text(status, "problem", gateway_advice(node, reworded, problem_find(node)));
+    map_text(status, "explanation", explain(self).text);
+}
+
+void gateway_readiness_publish(const gateway_actor_t *self, stats_gateway_t *out) {
+    metric_set(&out->standing, gateway_standing(self));
+    stats_text_set(out->awaited, sizeof out->awaited,
+                   gateway_standing_is_ready(self) ? "" : explain(self).text);
 }
 
 /* Raft's status covers earlier gateways, but it may lag behind this gateway's own proposals. */
@@ -153,18 +286,21 @@ void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
         metric_set(&stats->gateway.confirmed_ms, self->node.probe.served_ms);
     if (self->readiness_ms == UINT64_MAX)
         return;
-    const char *what = gateway_ready(self) ? NULL : awaited(self);
-    if (!what) {
+    if (gateway_ready(self)) {
         self->readiness_ms = UINT64_MAX;
-    } else if (what != self->awaited) {
+        return;
+    }
+    const sentence_t why = explain(self);
+    const uint64_t awaited = XXH3_64bits(why.text, strlen(why.text));
+    if (awaited != self->awaited) {
         self->readiness_ms = now_ms + READINESS_QUIET_MS;
     } else if (now_ms >= self->readiness_ms) {
         self->readiness_ms = now_ms + READINESS_REPEAT_MS;
-        assert(!strstr(what, "ready")); /* invariant 2 */
-        log_info(self->node.options.log, "waiting for %s: commit=%llu applied=%llu", what,
-                 (unsigned long long) self->node.raft.commit, (unsigned long long) self->applied);
+        log_info(self->node.options.log, "waiting for readiness: %s: commit=%llu applied=%llu",
+                 why.text, (unsigned long long) self->node.raft.commit,
+                 (unsigned long long) self->applied);
     }
-    self->awaited = what;
+    self->awaited = awaited;
 }
 
 uint64_t gateway_readiness_deadline(const gateway_actor_t *self) {

@@ -136,22 +136,14 @@ static void figures_turn(life_t *self, uint64_t now_ms) {
     self->ops->figures(self->actor, now_ms);
     metric_set(&stats->actors[self->options.actor].turn_ms, now_ms);
     if (self->join) {
-        char obstacle[JOIN_OBSTACLE_BYTES];
-        join_obstacle(self->join, obstacle);
+        char obstacle[sizeof stats->raft.obstacle];
+        join_obstacle(self->join, obstacle, sizeof obstacle);
         stats_text_set(stats->raft.obstacle, sizeof stats->raft.obstacle, obstacle);
     }
     if (!self->storage || statvfs(self->options.home, &disk) != 0)
         return;
     metric_set(&stats->storage.disk_free_bytes, (uint64_t) disk.f_bavail * disk.f_frsize);
     metric_set(&stats->storage.disk_bytes, (uint64_t) disk.f_blocks * disk.f_frsize);
-}
-
-static void obstacle_report(const life_t *self) {
-    char obstacle[JOIN_OBSTACLE_BYTES];
-    if (self->told_ready || !self->join || !self->options.hindered)
-        return;
-    join_obstacle(self->join, obstacle);
-    self->options.hindered(self->options.hint, obstacle);
 }
 
 /* An extra port stops before its gateway, so that the calls that it has accepted are answered. */
@@ -188,7 +180,6 @@ static int life_turn(void *hint, uint64_t now_ms) {
         return rc;
     }
     figures_turn(self, now_ms);
-    obstacle_report(self);
     /* Until `keyed` is written, a later start without `key` would leave the store open. */
     const bool securing = self->raft && self->security.securing;
     if (!self->told_ready && !securing && self->ops->ready(self->actor) &&
@@ -529,8 +520,6 @@ int life_step(life_t *self, bool looks, uint64_t *due_ms) {
     if (direct && self->gateway)
         direct_allow(direct, rc ? (gateway_bypass_t){.gets = GATEWAY_GETS_NONE}
                                 : gateway_actor_bypass(self->gateway));
-    if (rc)
-        obstacle_report(self); /* it may be what ended the loop */
     return rc;
 }
 
@@ -539,7 +528,8 @@ bool life_storage_is_quick(const life_t *self) {
 }
 
 const char *life_failure(const life_t *self, int rc) {
-    return self->failure[0] ? self->failure : error_text(rc);
+    const char *refusal = self->join ? join_refusal(self->join) : nullptr;
+    return refusal ? refusal : self->failure[0] ? self->failure : error_text(rc);
 }
 
 void life_stop(life_t *self, bool hurried, uint64_t now_ms) {

@@ -47,9 +47,6 @@ typedef struct life_options {
     void (*ready)(void *hint);
     /* Called now and then within a turn that takes long, and before a write; may be NULL. */
     void (*busy)(void *hint);
-    /* Called in the raft actor's turns until it is ready, with what keeps the node from joining a
-     * cluster, or with "" if nothing does; may be NULL. */
-    void (*hindered)(void *hint, const char *obstacle);
     void *hint;
 } life_options_t;
 

@@ -65,7 +65,6 @@ struct drax_node {
     bool over;                /* all actors have ended, and the home is free */
     int error;                /* DRAX_ERR_…, of the first failure */
     char detail[DRAX_NODE_DETAIL_BYTES];
-    char obstacle[DRAX_NODE_DETAIL_BYTES]; /* why the node has not joined yet, or "" */
 };
 
 /* Whether TTLs run while the store is closed, because no other machine can reach the node. */
@@ -101,13 +100,13 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
 int node_status_ask(drax_t *store, drax_result_t **out);
 /* Asks the node behind `store` once whether it is ready, as in drax_node_voters_wait, and explains
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
-bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                       size_t size);
+bool node_status_ready(drax_t *store, size_t voters, char *out, size_t size);
 /* As node_status_ready, from a result of `status`. */
-bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
-                      char *out, size_t size);
-/* Returns false if neither a failure nor an attempt to join explains the node's state. */
-bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
+bool node_status_read(const drax_field_t *status, size_t voters, char *out, size_t size);
+
+/* The explanation while the gateway has not begun (node_starting). */
+#define NODE_STARTING_TEXT                                                                         \
+    "the node is starting, and first removes any keys that have expired meanwhile"
 
 static inline first_start_t first_start_begin(const settings_t *settings) {
     constexpr uint64_t FIRST_WARNING_MS = 1000;
@@ -117,10 +116,9 @@ static inline first_start_t first_start_begin(const settings_t *settings) {
                             .warning_ms = now_ms + FIRST_WARNING_MS};
 }
 
-/* Asks the node behind `store` once, and returns as drax_node_start_poll. Unless `obstacle` is
- * NULL, it replaces the status as the reason for the wait. */
+/* Asks the node behind `store` once, and returns as drax_node_start_poll. */
 int first_start_poll(first_start_t *self, const settings_t *settings, const log_t *log,
-                     drax_t *store, const char *obstacle, char *detail, size_t detail_size);
+                     drax_t *store, char *detail, size_t detail_size);
 typedef int first_start_poll_fn(void *hint, char *detail, size_t detail_size);
 /* Repeats `poll_once` while it returns DRAX_WOULD_WAIT. Returns 0 after SIGINT or SIGTERM, but does
  * not return if sigterm.h has taken the signal. */

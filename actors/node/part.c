@@ -23,8 +23,6 @@ static void part_changed(void *hint) {
     for (size_t i = 0; i < HOSTED_COUNT; i++)
         if (host_phase(self->host, i) == LIFE_ENDED)
             metric_set(&self->stats.actors[HOSTED_ACTORS[i]].running, 0);
-    if (host_was_ready(self->host, HOSTED_RAFT))
-        self->obstacle[0] = '\0';
     if (host_was_ready(self->host, HOSTED_STORAGE) && !self->over)
         notice_pulse_set(self->notice, NOTICE_SERVING);
     const bool ends = !self->over && host_has_reached(self->host, LIFE_ENDED);
@@ -43,22 +41,14 @@ static void part_failed(void *hint, size_t actor, int rc, bool ran, const char *
     drax_node_t *self = hint;
     const int error = node_error(rc);
     pthread_mutex_lock(&self->lock);
-    const bool hindered = actor == HOSTED_RAFT && error == DRAX_ERR_USAGE && self->obstacle[0];
     if (actor == HOSTED_STORAGE && error == DRAX_ERR_STORAGE)
         self->disk_failed = true;
     if (!self->error) {
         self->error = error;
         snprintf(self->detail, sizeof self->detail, "%s: %s%.4500s",
-                 actor_name(HOSTED_ACTORS[actor]), ran && !hindered ? "cannot go on: " : "",
-                 hindered ? self->obstacle : why);
+                 actor_name(HOSTED_ACTORS[actor]),
+                 ran && error != DRAX_ERR_USAGE ? "cannot go on: " : "", why);
     }
-    pthread_mutex_unlock(&self->lock);
-}
-
-static void part_hindered(void *hint, const char *obstacle) {
-    drax_node_t *self = hint;
-    pthread_mutex_lock(&self->lock);
-    snprintf(self->obstacle, sizeof self->obstacle, "%s", obstacle);
     pthread_mutex_unlock(&self->lock);
 }
 
@@ -82,11 +72,8 @@ static uint64_t part_memory_bytes(const drax_node_t *self, actor_t actor) {
 }
 
 int parts_new(drax_node_t *self) {
-    host_options_t options = {.changed = part_changed,
-                              .failed = part_failed,
-                              .hindered = part_hindered,
-                              .gateway_waits = pulse_set,
-                              .hint = self};
+    host_options_t options = {
+        .changed = part_changed, .failed = part_failed, .gateway_waits = pulse_set, .hint = self};
     for (size_t i = 0; i < HOSTED_COUNT; i++)
         options.lives[i] =
             (life_options_t){.actor = HOSTED_ACTORS[i],

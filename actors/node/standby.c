@@ -416,20 +416,14 @@ int drax_node_standby_check(drax_node_standby_t *self, char *detail, size_t deta
     return error;
 }
 
-/* As node_obstacle_explain, if the node runs in this process. */
-static bool obstacle_explain(drax_node_standby_t *self, char *out, size_t size) {
-    pthread_mutex_lock(&self->lock);
-    bool hindered = self->node && node_obstacle_explain(self->node, out, size);
-    pthread_mutex_unlock(&self->lock);
-    return hindered;
-}
-
 bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters, char *out,
                              size_t size) {
-    if (drax_node_standby_check(self, out, size) != 0)
+    if (drax_node_standby_starting(self)) {
+        snprintf(out, size, NODE_STARTING_TEXT);
         return false;
-    bool hindered = obstacle_explain(self, out, size);
-    return node_status_ready(&self->settings, store, voters, out, hindered ? 0 : size);
+    }
+    return drax_node_standby_check(self, out, size) == 0 &&
+           node_status_ready(store, voters, out, size);
 }
 
 static void log_pass(void *options, log_level_t level, const char *actor, const char *text) {
@@ -440,23 +434,17 @@ static void log_pass(void *options, log_level_t level, const char *actor, const 
 
 int drax_node_standby_start_poll(drax_node_standby_t *self, drax_t *store, char *detail,
                                  size_t detail_size) {
-    char reason[DETAIL_BYTES];
     int error = drax_node_standby_check(self, detail, detail_size);
     if (error || self->first_start.over)
         return self->first_start.over ? 0 : error;
-    const bool hindered = obstacle_explain(self, reason, sizeof reason);
     const log_t log = {(log_level_t) self->settings.log_level, actor_name(ACTOR_GATEWAY), log_pass,
                        &self->options};
-    return first_start_poll(&self->first_start, &self->settings, &log, store,
-                            hindered ? reason : nullptr, detail, detail_size);
+    return first_start_poll(&self->first_start, &self->settings, &log, store, detail, detail_size);
 }
 
 bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_t *status,
                                     char *out, size_t size) {
-    if (drax_node_standby_check(self, out, size) != 0)
-        return false;
-    bool hindered = obstacle_explain(self, out, size);
-    return node_status_read(&self->settings, status, 0, out, hindered ? 0 : size);
+    return drax_node_standby_check(self, out, size) == 0 && node_status_read(status, 0, out, size);
 }
 
 int drax_node_standby_process(const drax_node_standby_t *self) {

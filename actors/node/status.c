@@ -1,11 +1,10 @@
-/* status.c: what an embedded node's own `status` says about its membership.
+/* status.c: an embedded node's waits, and its explanation of them.
  *
- * Owns: waiting for a leader and for voters, and explaining what the node waits for. It asks
- * through a client from drax_node_store, whose reference keeps the node valid if another thread
- * stops it.
+ * The gateway decides both (actors/gateway/readiness.c), and this file reads them in `status`. It
+ * asks through a client from drax_node_store, whose reference keeps the node valid if another
+ * thread stops it.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "actors/node/internal.h"
 #include "broker/base/clock.h"
@@ -23,60 +22,62 @@ constexpr uint64_t LOOK_PAUSE_MAX_MS = 1000;
 /* What one `status` has shown. */
 typedef enum { LOOK_UNKNOWN, LOOK_LACKS_DATA, LOOK_HAS_DATA, LOOK_READY } node_look_t;
 
-typedef struct membership {
-    standing_t standing;
-    size_t voters;
-    size_t wanted;      /* the setting `voters`; 0 unless the cluster is a fleet */
-    bool member, voter; /* of this node, by the latest membership */
-    bool has_leader;
-    char others[LIMIT_PEERS_BYTES + 2 * LIMIT_MEMBERS]; /* the addresses of the other voters */
-} membership_t;
+/* ---- reading ---- */
 
-static uint64_t number_of(const drax_field_t *map, const char *name) {
-    return drax_field_uint(drax_field_find(map, name));
+static bool flag_of(const drax_field_t *status, const char *name) {
+    return drax_field_bool(drax_field_find(status, name));
 }
 
-/* The text is not NUL-terminated, and `*size` is for "%.*s". */
-static const char *text_of(const drax_field_t *map, const char *name, int *size) {
-    size_t bytes;
-    const char *text = drax_field_bytes(drax_field_find(map, name), &bytes);
-    *size = (int) bytes;
-    return text ? text : "";
+static slice_t text_of(const drax_field_t *status, const char *name) {
+    size_t size;
+    const char *text = drax_field_bytes(drax_field_find(status, name), &size);
+    return (slice_t){(const uint8_t *) (text ? text : ""), size};
 }
 
-static slice_t slice_at(const drax_field_t *map, const char *name) {
-    int size;
-    const char *text = text_of(map, name, &size);
-    return (slice_t){(const uint8_t *) text, (size_t) size};
+/* A shared node may run in a process of 0.10.0, whose status has only `ready` and `standing`. */
+bool node_status_read(const drax_field_t *status, size_t voters, char *out, size_t size) {
+    const bool explains = drax_field_find(status, "explanation") != nullptr;
+    const slice_t text = text_of(status, explains ? "explanation" : "standing");
+    snprintf(out, size, "%.*s", (int) text.size, (const char *) text.data);
+    return flag_of(status, voters || !explains ? "ready" : "serves") &&
+           drax_field_uint(drax_field_find(status, "committed_voters")) >= voters;
 }
 
-static bool is_voter(const drax_field_t *member) {
-    return slice_compare(slice_at(member, "role"), slice_of_text("voter")) == 0;
+/* With too few voters, the data may be that of a directory in the image, and a deploy must not
+ * replace the real fleet with it. */
+static node_look_t data_look(const drax_field_t *status) {
+    if (flag_of(status, "has_data"))
+        return flag_of(status, "too_few_voters") ? LOOK_UNKNOWN : LOOK_HAS_DATA;
+    const bool starting = standing_parse(text_of(status, "standing")) == STANDING_STARTING;
+    return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }
 
-static void other_add(membership_t *self, const drax_field_t *member) {
-    int size;
-    const char *address = text_of(member, "addr", &size);
-    size_t used = strlen(self->others);
-    snprintf(self->others + used, sizeof self->others - used, "%s%.*s", used ? ", " : "", size,
-             address);
+int node_status_ask(drax_t *store, drax_result_t **out) {
+    *out = nullptr;
+    drax_options_t *options = drax_options_new();
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_timeout_set(options, STATUS_TIMEOUT_MS);
+    const int error = drax_status(store, options, out);
+    drax_options_destroy(&options);
+    return error;
 }
 
-static void membership_read(membership_t *out, const drax_field_t *status) {
-    const drax_field_t *members = drax_field_find(status, "members");
-    *out = (membership_t){.standing = standing_parse(slice_at(status, "standing")),
-                          .wanted = number_of(status, "voters"),
-                          .has_leader = number_of(status, "leader") != 0};
-    for (size_t i = 0; i < drax_field_count(members); i++) {
-        const drax_field_t *member = drax_field_at(members, i);
-        out->voters += is_voter(member);
-        if (number_of(member, "id") == number_of(status, "node")) {
-            out->member = number_of(status, "cluster") != 0;
-            out->voter = is_voter(member);
-        } else if (is_voter(member)) {
-            other_add(out, member);
-        }
+static node_look_t status_look(drax_t *store, size_t voters, char *out, size_t size) {
+    drax_result_t *status;
+    const int error = node_status_ask(store, &status);
+    if (error) {
+        snprintf(out, size, NO_STATUS, drax_error_text(error));
+        return LOOK_UNKNOWN;
     }
+    const drax_field_t *map = drax_result_map(status);
+    const node_look_t look = node_status_read(map, voters, out, size) ? LOOK_READY : data_look(map);
+    drax_result_destroy(&status);
+    return look;
+}
+
+bool node_status_ready(drax_t *store, size_t voters, char *out, size_t size) {
+    return status_look(store, voters, out, size) == LOOK_READY;
 }
 
 /* ---- waiting ---- */
@@ -87,7 +88,7 @@ static int membership_poll(drax_node_t *self, drax_t *store, size_t voters, uint
     if (error != 0)
         return error;
     do
-        error = node_status_ready(&self->settings, store, voters, NULL, 0)
+        error = node_status_ready(store, voters, NULL, 0)
                     ? 0
                     : drax_node_end_wait(self, pause_ms, NULL, 0);
     while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
@@ -113,136 +114,14 @@ int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) 
 
 /* ---- explaining ---- */
 
-static void status_explain(const settings_t *settings, const drax_field_t *status,
-                           const membership_t *membership, char *out, size_t size) {
-    char peers[LIMIT_PEERS_BYTES], wanted[sizeof " of 18446744073709551615 wanted voters"] = "";
-    settings_peers(settings, peers);
-    if (membership->wanted)
-        snprintf(wanted, sizeof wanted, " of %zu wanted voters", membership->wanted);
-    bool spare = membership->standing == STANDING_SPARE;
-    int problem_size;
-    const char *problem = text_of(status, "problem", &problem_size);
-    const char *others = membership->others[0] ? membership->others : "none";
-    if (membership->standing == STANDING_LEAVING)
-        snprintf(out, size, "the node is stopping, and refuses calls%s",
-                 membership->wanted ? ". While the quorum needs it, it waits for a new instance, "
-                                      "for up to stop-wait"
-                                    : "");
-    else if (problem_size)
-        snprintf(out, size, "%.*s", problem_size, problem);
-    else if (number_of(status, "cluster") && !membership->has_leader && !membership->voter &&
-             !spare)
-        snprintf(out, size,
-                 "the node is a learner that no leader has contacted: check that the voters are up "
-                 "and can connect to %s",
-                 settings->raft_advertise);
-    else if (!membership->member)
-        snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
-                 peers[0] ? peers : "none");
-    else if (!membership->has_leader)
-        snprintf(out, size,
-                 "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
-                 membership->voters / 2 + 1, membership->voters, others);
-    else if (!membership->voter && !spare)
-        snprintf(out, size, "the node is a learner until it has caught up (voters: %s)", others);
-    else if (membership->wanted && membership->standing == STANDING_CATCHING_UP)
-        snprintf(out, size, "the node is catching up with the leader (other voters: %s)", others);
-    else
-        snprintf(out, size, "the node is a %s, and the cluster has %zu%s (%svoters: %s)",
-                 spare ? "spare" : "voter", membership->voters, wanted, spare ? "" : "other ",
-                 others);
-}
-
-static bool client_read(const drax_field_t *status, size_t voters, char *out, size_t size) {
-    const drax_field_t *client_of = drax_field_find(status, "client_of");
-    const bool ready = drax_field_bool(drax_field_find(status, "ready"));
-    membership_t cluster;
-    membership_read(&cluster, client_of);
-    int member_size;
-    const char *member = text_of(client_of, "member", &member_size);
-    if (!cluster.has_leader)
-        snprintf(out, size,
-                 "the node is a client instance, and no member with a leader answers (voters: %s)",
-                 cluster.others);
-    else if (!member_size)
-        snprintf(out, size, "the node is a client instance that looks for a member (voters: %s)",
-                 cluster.others);
-    else
-        snprintf(out, size,
-                 "the node is a client instance that uses the member %.*s%s (voters: %s)",
-                 member_size, member,
-                 number_of(status, "leader") ? ", until it has caught up"
-                 : ready                     ? ", because the cluster is full"
-                                             : ", and waits for the members to copy the data",
-                 cluster.others);
-    return ready && cluster.voters >= voters;
-}
-
-bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
-                      char *out, size_t size) {
-    if (standing_parse(slice_at(status, "standing")) == STANDING_CLIENT)
-        return client_read(status, voters, out, size);
-    membership_t membership;
-    membership_read(&membership, status);
-    status_explain(settings, status, &membership, out, size);
-    /* Only a fleet's deploy stops an old instance as soon as a new one has ended this wait. */
-    if (!voters && !membership.wanted)
-        return membership.member && membership.has_leader;
-    const bool committed = number_of(status, "members_index") <= number_of(status, "commit");
-    const bool enough = !voters || (membership.voters >= voters && committed);
-    return standing_is_ready(membership.standing, membership.has_leader) && enough;
-}
-
-/* With too few voters, the data may be that of a directory in the image, and a deploy must not
- * replace the real fleet with it. */
-static node_look_t data_look(const settings_t *settings, const drax_field_t *status) {
-    membership_t membership;
-    membership_read(&membership, status);
-    if (drax_field_bool(drax_field_find(status, "has_data")))
-        return voters_are_short(membership.voters, settings->voters) ? LOOK_UNKNOWN : LOOK_HAS_DATA;
-    return membership.standing == STANDING_STARTING ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
-}
-
-int node_status_ask(drax_t *store, drax_result_t **out) {
-    *out = nullptr;
-    drax_options_t *options = drax_options_new();
-    if (!options)
-        return DRAX_ERR_NO_MEMORY;
-    drax_options_timeout_set(options, STATUS_TIMEOUT_MS);
-    const int error = drax_status(store, options, out);
-    drax_options_destroy(&options);
-    return error;
-}
-
-static node_look_t status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                               size_t size) {
-    drax_result_t *status;
-    const int error = node_status_ask(store, &status);
-    if (error) {
-        snprintf(out, size, NO_STATUS, drax_error_text(error));
-        return LOOK_UNKNOWN;
-    }
-    const drax_field_t *map = drax_result_map(status);
-    const bool ready = node_status_read(settings, map, voters, out, size);
-    const node_look_t look = ready ? LOOK_READY : data_look(settings, map);
-    drax_result_destroy(&status);
-    return look;
-}
-
-bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                       size_t size) {
-    return status_look(settings, store, voters, out, size) == LOOK_READY;
-}
-
-bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
+/* Returns false unless the node has failed, or its gateway has not begun and so cannot answer. */
+static bool silence_explain(drax_node_t *self, char *out, size_t size) {
     pthread_mutex_lock(&self->lock);
-    const char *text = self->error ? self->detail : self->obstacle;
-    if (!text[0] && node_starting(self) && !node_stopping(self))
-        text = "the node is starting, and first removes any keys that have expired meanwhile";
-    bool explains = text[0] != '\0';
-    snprintf(out, size, "%s", text);
+    const bool silent = self->error || (node_starting(self) && !node_stopping(self));
+    if (silent)
+        snprintf(out, size, "%s", self->error ? self->detail : NODE_STARTING_TEXT);
     pthread_mutex_unlock(&self->lock);
-    return explains;
+    return silent;
 }
 
 void drax_node_explain(drax_node_t *self, char *out, size_t size) {
@@ -250,16 +129,21 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     int error = drax_node_store(self, &store);
     if (error)
         snprintf(out, size, NO_STATUS, drax_error_text(error));
-    else if (!node_obstacle_explain(self, out, size))
-        (void) node_status_ready(&self->settings, store, 0, out, size);
+    else if (!silence_explain(self, out, size))
+        (void) node_status_ready(store, 0, out, size);
     drax_destroy(&store);
 }
 
+bool drax_node_status_ready(drax_node_t *self, const drax_field_t *status, char *out, size_t size) {
+    return !silence_explain(self, out, size) && node_status_read(status, 0, out, size);
+}
+
+/* ---- a fleet's first start ---- */
+
 int first_start_poll(first_start_t *self, const settings_t *settings, const log_t *log,
-                     drax_t *store, const char *obstacle, char *detail, size_t detail_size) {
-    char explained[DRAX_NODE_DETAIL_BYTES];
-    const node_look_t look = status_look(settings, store, 0, explained, sizeof explained);
-    const char *reason = obstacle ? obstacle : explained;
+                     drax_t *store, char *detail, size_t detail_size) {
+    char reason[STATS_SENTENCE_BYTES];
+    const node_look_t look = status_look(store, 0, reason, sizeof reason);
     const uint64_t now_ms = clock_now_ms();
     const double limit_s = (double) settings->start_wait_ms / 1000;
     if (look == LOOK_LACKS_DATA)
@@ -295,7 +179,6 @@ static bool look_is_due(drax_node_t *self) {
 }
 
 int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
-    char reason[DRAX_NODE_DETAIL_BYTES];
     snprintf(detail, detail_size, "%s", "");
     if (self->first_start.over)
         return 0;
@@ -305,14 +188,8 @@ int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
     drax_t *store;
     if (error != DRAX_ERR_TIMEOUT || (error = drax_node_store(self, &store)) != 0)
         return error;
-    const bool hindered = node_obstacle_explain(self, reason, sizeof reason);
     error = first_start_poll(&self->first_start, &self->settings, &self->logs[HOSTED_GATEWAY],
-                             store, hindered ? reason : nullptr, detail, detail_size);
+                             store, detail, detail_size);
     drax_destroy(&store);
     return error;
-}
-
-bool drax_node_status_ready(drax_node_t *self, const drax_field_t *status, char *out, size_t size) {
-    bool hindered = node_obstacle_explain(self, out, size);
-    return node_status_read(&self->settings, status, 0, out, hindered ? 0 : size);
 }

@@ -76,3 +76,11 @@ void map_uint(map_t *self, const char *name, uint64_t value) {
 void map_str(map_t *self, const char *name, const char *text) {
     pack_str(map_entry(self, name), text);
 }
+
+void map_text(map_t *self, const char *name, const char *text) {
+    buffer_t *out = map_entry(self, name);
+    if (text)
+        pack_key(out, text, strlen(text));
+    else
+        pack_nil(out);
+}

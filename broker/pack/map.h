@@ -23,5 +23,7 @@ buffer_t *map_entry(map_t *self, const char *name);
 void map_bool(map_t *self, const char *name, bool value);
 void map_uint(map_t *self, const char *name, uint64_t value);
 void map_str(map_t *self, const char *name, const char *text);
+/* For a text that may be NULL, which becomes nil, or may not be UTF-8, which becomes bin. */
+void map_text(map_t *self, const char *name, const char *text);
 
 #endif

@@ -42,6 +42,7 @@ static inline void metric_add(metric_t *self, uint64_t more) {
 
 /* A text is an array of these, of which the last stays 0. A reader may see a mix of two texts. */
 typedef _Atomic char stats_letter_t;
+#define STATS_SENTENCE_BYTES 1024U
 
 /* `size` is that of the array, and of `out`. A longer text is cut. */
 void stats_text_set(stats_letter_t *self, size_t size, const char *text);
@@ -113,7 +114,7 @@ typedef struct stats_raft {
     metric_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
     metric_t change_count;
     stats_change_t changes[STATS_CHANGES + 1]; /* a ring; nobody reads the slot that is next */
-    stats_letter_t obstacle[512];              /* why the node has not joined yet */
+    stats_letter_t obstacle[STATS_SENTENCE_BYTES]; /* why the node has not joined yet */
 } stats_raft_t;
 
 typedef struct stats_method {
@@ -125,6 +126,7 @@ typedef struct stats_gateway {
     metric_t availability; /* an availability_t */
     metric_t standing;     /* standing_t */
     metric_t confirmed_ms; /* when a quorum last confirmed that the state is current; 0: never */
+    stats_letter_t awaited[STATS_SENTENCE_BYTES]; /* why the node is not ready; "" if it is */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     stats_method_t methods[METHOD_END];

@@ -1,5 +1,5 @@
 /* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup",
- * "findings" and "changes", and "obstacle" while the node is outside its cluster. A member that is
+ * "findings" and "changes", and "outside" while the node is outside its cluster. A member that is
  * not healthy has the reason in "unhealthy", and a learner has its state in "learner". The report
  * is cached, so the members are queried at most five times a second, however many browsers are
  * open.
@@ -53,22 +53,6 @@ static void verdict_add(json_t *report) {
     }
 }
 
-/* What drax_node_explain says of a node that is outside its cluster. As with doctor's findings,
- * only the first sentence is shown. */
-static json_t *obstacle_json(const json_t *status, const stats_t *stats) {
-    char obstacle[sizeof stats->raft.obstacle];
-    const char *text = stats_text_get(stats->raft.obstacle, sizeof obstacle, obstacle);
-    if (!text[0] || status_standing(status) != STANDING_SEEKING)
-        text = json_text_at(status, "problem");
-    if (!text[0] && status_standing(status) == STANDING_CATCHING_UP)
-        text = json_at(status, "leader")
-                   ? "the node is a learner until it has caught up"
-                   : "the node is a learner that no leader has contacted: check that the voters "
-                     "are up and can connect to it";
-    const char *end = strstr(text, ". ");
-    return json_stringn(text, end ? (size_t) (end - text) : strlen(text));
-}
-
 static bool is_outside(const json_t *report) {
     return !json_number_at(report, "status.cluster") ||
            !json_array_size(json_at(report, "members")) ||
@@ -79,8 +63,7 @@ static bool is_outside(const json_t *report) {
 static void report_extend(web_t *self) {
     verdict_add(self->report);
     if (is_outside(self->report))
-        (void) json_object_set_new(self->report, "obstacle",
-                                   obstacle_json(json_at(self->report, "status"), self->stats));
+        (void) json_object_set_new(self->report, "outside", json_true());
     const backups_t backups = backups_recent(self);
     const time_t now_s = time(NULL);
     uint64_t now_ms = stats_now_us(self->stats) / 1000;

@@ -5,7 +5,6 @@
  * those.
  */
 #include "broker/base/availability.h"
-#include "broker/base/standing.h"
 #include "cli/drax-web/web.h"
 
 typedef struct check {
@@ -57,12 +56,11 @@ static check_t running_check(const stats_t *stats, actor_t actor) {
     return (check_t){actor_name(actor), ok, "it is down, or not ready yet"};
 }
 
-/* The leader has a check of its own. */
-static check_t standing_check(const stats_t *stats) {
-    const standing_t standing = (standing_t) metric_get(&stats->gateway.standing);
-    const bool ok = running_check(stats, ACTOR_GATEWAY).ok && standing_is_ready(standing, true);
-    return (check_t){"gateway", ok,
-                     "it is down, or this node has not yet become a voter or a spare"};
+/* The gateway says why the node is not ready. The check borrows `awaited`. */
+static check_t standing_check(const stats_t *stats, char awaited[static STATS_SENTENCE_BYTES]) {
+    if (stats_text_get(stats->gateway.awaited, STATS_SENTENCE_BYTES, awaited)[0])
+        return (check_t){actor_name(ACTOR_GATEWAY), false, awaited};
+    return running_check(stats, ACTOR_GATEWAY);
 }
 
 static availability_t availability_of(const stats_t *stats) {
@@ -78,14 +76,14 @@ static checks_t live_checks(const stats_t *stats) {
     return (checks_t){{storage, alive_check(stats, ACTOR_RAFT), alive_check(stats, ACTOR_GATEWAY)}};
 }
 
-static checks_t ready_checks(const stats_t *stats) {
+static checks_t ready_checks(const stats_t *stats, char awaited[static STATS_SENTENCE_BYTES]) {
     bool applied = metric_get(&stats->storage.applied) >= metric_get(&stats->raft.commit_before);
     availability_t availability = availability_of(stats);
     return (checks_t){{
         {"serving", availability_is_open(availability), availability_text(availability)},
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
-        standing_check(stats),
+        standing_check(stats, awaited),
         {"leader", metric_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || metric_get(&stats->raft.no_space), "this node is seconds behind"},
         {metric_get(&stats->etcd.enabled) ? "etcd" : NULL, metric_get(&stats->etcd.running) != 0,
@@ -99,7 +97,8 @@ void livez_serve(exchange_t *exchange) {
 }
 
 void readyz_serve(exchange_t *exchange) {
-    const checks_t checks = ready_checks(exchange->web->stats);
+    char awaited[STATS_SENTENCE_BYTES];
+    const checks_t checks = ready_checks(exchange->web->stats, awaited);
     checks_print(exchange, &checks);
 }
 
@@ -108,13 +107,19 @@ void health_serve(exchange_t *exchange) {
     const stats_t *stats = exchange->web->stats;
     slice_t serializable = exchange_argument(exchange, "serializable");
     bool local = slice_compare(serializable, (slice_t){(const uint8_t *) "true", 4}) == 0;
-    const checks_t checks = local ? live_checks(stats) : ready_checks(stats);
+    char awaited[STATS_SENTENCE_BYTES];
+    const checks_t checks = local ? live_checks(stats) : ready_checks(stats, awaited);
     const check_t *failed = failed_find(&checks);
     exchange->type = "application/json";
     exchange->status = failed ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
-    if (failed)
-        fprintf(exchange->body, "{\"health\":\"false\",\"reason\":\"%s: %s\"}\n", failed->name,
-                failed->otherwise);
-    else
+    if (!failed) {
         fputs("{\"health\":\"true\",\"reason\":\"\"}\n", exchange->body);
+        return;
+    }
+    json_t *reason = json_sprintf("%s: %s", failed->name, failed->otherwise);
+    fputs("{\"health\":\"false\",\"reason\":", exchange->body);
+    if (json_dumpf(reason, exchange->body, JSON_ENCODE_ANY) != 0) /* it is not UTF-8 */
+        fprintf(exchange->body, "\"%s\"", failed->name);
+    fputs("}\n", exchange->body);
+    json_decref(reason);
 }

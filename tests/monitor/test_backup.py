@@ -12,9 +12,9 @@ from typing import Any
 from unittest import mock
 
 import kernel
+from browser import browser_open
 from harness import CLI, DraxTestCase, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give
-from test_page import browser_open
 from watched import api, disk, http_addr, metrics, with_http
 
 UNIT = Path(__file__).resolve().parents[2] / "packaging/systemd/drax-backup.service"

@@ -115,7 +115,7 @@ class OneNode(DraxTestCase):
         self.server.kill("storage")
         wait_until(lambda: self.server.status()["problem"], 60, "the problem")
         report = wait_until(lambda: (now := api(self.addr, "cluster")).get("findings") and now, 30)
-        self.assertNotIn("obstacle", report)
+        self.assertNotIn("outside", report)
         self.assertIn("storage actor does not respond", str(report["findings"]))
 
     def test_keys_are_not_told_under_a_strangers_name(self) -> None:

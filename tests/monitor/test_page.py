@@ -13,17 +13,14 @@ import tempfile
 import time
 from typing import Any
 
-from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.keys import Keys
 
+from browser import browser_open
 from harness import CLI, Cluster, DraxTestCase, Node, Process, cli_run, ports_find, wait_until
 from keyed import cli
 from watched import fleet_start, http_addr, spares_wait, with_http
 from wire import RpcError
 
-FLAGS = """--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking
---disable-component-update --disable-sync --disable-dev-shm-usage"""
 MARKUP = "<img src=x onerror=document.title=1><b>&amp;"
 # Below odd/: a name and its value, and how both are shown.
 ODD: list[tuple[str | bytes, str | bytes, str, str]] = [
@@ -50,17 +47,6 @@ CLIPPED = """[...document.querySelectorAll("header *, main *")].filter(e => e.ch
 def utc_in(text: str) -> int:
     (found,) = re.findall(r"([\d-]{10} [\d:]{8}) UTC", text)
     return calendar.timegm(time.strptime(found, "%Y-%m-%d %H:%M:%S"))
-
-
-def browser_open(folder: str) -> Any:
-    options = webdriver.ChromeOptions()
-    options.binary_location = shutil.which("chromium") or "chromium"
-    for flag in FLAGS.split() + ["--no-sandbox"] * (os.geteuid() == 0):
-        options.add_argument(flag)
-    options.add_argument("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
-    variables = {**os.environ, "HOME": folder, "TMPDIR": folder}
-    service = Service(shutil.which("chromedriver") or "chromedriver", env=variables)
-    return webdriver.Chrome(service=service, options=options)
 
 
 class Page(DraxTestCase):
@@ -223,7 +209,7 @@ class Page(DraxTestCase):
         node.start(wait=False).log_wait("serving http")
         self.visit(node)
         self.shows("#headline", "This node has not joined a cluster yet")
-        self.matches("#meaning", f"Waiting: no answer from --peer {absent.addr}: check that .*")
+        self.matches("#awaited", f"Waiting: no answer from --peer {absent.addr}: check that .*")
         self.assertEqual(self.texts("#findings li, #facts dd"), [])
         self.looks_check("seeking")
         absent.start()

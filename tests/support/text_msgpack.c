@@ -44,6 +44,8 @@ static void str_pack(buffer_t *out, const uint8_t *data, size_t size) {
     if (size < 32) {
         head[0] = (char) (0xa0 | size);
         buffer_append(out, head, 1);
+    } else if (size <= UINT8_MAX) {
+        buffer_append(out, (const uint8_t[]){0xd9, (uint8_t) size}, 2);
     } else {
         buffer_append(out, head, sizeof head);
     }

@@ -98,11 +98,6 @@ static void busy_note(void *hint) {
     scheduler_cover(self->host->scheduler);
 }
 
-static void obstacle_note(void *hint, const char *obstacle) {
-    const host_options_t *options = &((hosted_t *) hint)->host->options;
-    options->hindered(options->hint, obstacle);
-}
-
 static void failure_tell(hosted_t *self, int rc, bool ran, const char *why) {
     host_t *host = self->host;
     host->options.failed(host->options.hint, self->index, rc, ran, why[0] ? why : error_text(rc));
@@ -247,7 +242,6 @@ int host_new(host_t **out, const host_options_t *options) {
         life->queues = self->queues;
         life->ready = ready_note;
         life->busy = busy_note;
-        life->hindered = options->hindered ? obstacle_note : nullptr;
         life->hint = &self->actors[i];
         rc = link_queue_new(&self->queues[HOSTED_ACTORS[i]]);
     }

@@ -43,8 +43,6 @@ typedef struct host_options {
     void (*changed)(void *hint);
     /* Comes before the actor is destroyed. `ran`: it had been made. `why` is never empty. */
     void (*failed)(void *hint, size_t actor, int rc, bool ran, const char *why);
-    /* As in life_options_t; may be NULL. */
-    void (*hindered)(void *hint, const char *obstacle);
     /* With `closed_time_runs`, the gateway begins only when storage is ready, and calls wait in its
      * sockets. Meanwhile this is called, and returns when to call it again. */
     uint64_t (*gateway_waits)(void *hint, uint64_t now_ms);

@@ -216,11 +216,12 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     return rc ? rc : loop_each_turn(loop, join_turn, join_deadline, self);
 }
 
-void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]) {
-    if (self->refusal)
-        snprintf(out, JOIN_OBSTACLE_BYTES, "%s", self->guard.advice);
-    else
-        seeker_obstacle(self->seeker, out, JOIN_OBSTACLE_BYTES);
+void join_obstacle(const join_t *self, char *out, size_t size) {
+    seeker_obstacle(self->seeker, out, size);
+}
+
+const char *join_refusal(const join_t *self) {
+    return self->refusal ? self->guard.advice : nullptr;
 }
 
 void join_destroy(join_t **self) {

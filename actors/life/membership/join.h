@@ -17,8 +17,6 @@
 #include "actors/life/transport.h"
 #include "actors/raft/raft_actor.h"
 
-#define JOIN_OBSTACLE_BYTES 1024u
-
 typedef struct join join_t;
 
 /* `security`, including its settings, `transport` (NULL for TCP) and `log` are borrowed. Returns 0
@@ -27,7 +25,9 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
              const transport_t *transport, const log_t *log);
 void join_destroy(join_t **self);
 
-/* Writes why the node has not joined a cluster yet or why the loop was ended, or "". */
-void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]);
+/* Writes why the node has not joined a cluster yet, or "". */
+void join_obstacle(const join_t *self, char *out, size_t size);
+/* Why the node must not take part in its cluster, which ends the loop; otherwise NULL. */
+const char *join_refusal(const join_t *self);
 
 #endif

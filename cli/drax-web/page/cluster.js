@@ -15,7 +15,7 @@ import { count, duration, relative, size, utc } from "./text.js";
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
  *   commit: number, applied: number, version: string, node: number, standing: string,
- *   vitals?: Vitals}} Status
+ *   ready: boolean, explanation: string, vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
  *   unhealthy?: string, name?: string, learner?: string}} Member
  * @typedef {{kind: string, members: number, unhealthy: number, voters: number, quorum: number,
@@ -24,7 +24,7 @@ import { count, duration, relative, size, utc } from "./text.js";
  * @typedef {{finding: string, node?: string, text: string}} Finding
  * @typedef {{change: string, addr: string, time_ms: number, term?: number, reason?: string}} Change
  * @typedef {{failure?: string, status: Status, members: Member[], verdict: Verdict,
- *   backup?: Backup, findings?: Finding[], changes?: Change[], obstacle?: string,
+ *   backup?: Backup, findings?: Finding[], changes?: Change[], outside?: boolean,
  *   copy?: import("./ask.js").Copy}} Report
  */
 
@@ -50,6 +50,8 @@ function show(report) {
   byId("live").classList.toggle("old", Boolean(failure));
   byId("live").hidden = Boolean(waiting) && members.length < 2;
   byId("checkup").hidden = !findings.length;
+  const why = failure || status.ready ? "" : status.explanation;
+  patch(byId("awaited"), why && `${why[0].toUpperCase()}${why.slice(1)}.`);
   if (failure) {
     verdictShow("bad", "This node is not responding",
       "This is its last known status. Try the web UI of another node.");
@@ -87,12 +89,11 @@ function show(report) {
  * As verdictWords, if the node itself is outside its cluster, and so cannot judge it.
  * @param {Report} report @returns {[string, string, string]?}
  */
-function waitingWords({ status, obstacle }) {
-  if (obstacle === undefined) return null;
-  const why = obstacle && `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.`;
+function waitingWords({ status, outside }) {
+  if (!outside) return null;
   const state = { starting: "is starting", seeking: "has not joined a cluster yet",
     catching_up: "has not caught up with its cluster" }[status.standing];
-  return state ? ["warn", `This node ${state}`, why] : ["bad", "This node is in no cluster", why];
+  return state ? ["warn", `This node ${state}`, ""] : ["bad", "This node is in no cluster", ""];
 }
 
 /**

@@ -46,7 +46,7 @@ class Readiness(DraxTestCase):
                                pass_fds=[write_fd])
 
         self.assertRegex(manager.recv(4096), b"^EXTEND_TIMEOUT_USEC=")
-        node.process.line_wait(lambda text: "become a voter" in text, TIMEOUT_S)
+        node.process.line_wait(lambda text: "until it has caught up" in text, TIMEOUT_S)
         self.assertEqual(node.status()["role"], "learner")
         self.assertEqual([text for text in node.process.lines() if "ready" in text], [])
         self.assertEqual(select.select([read_fd], [], [], 0)[0], [])
