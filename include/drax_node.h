@@ -442,10 +442,10 @@ DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
 
 typedef enum { DRAX_STANDBY_METRICS = 1, DRAX_STANDBY_KEY_RELOAD = 2 } drax_standby_request_t;
 
-/* Asks the node's process to call drax_node_metrics or drax_node_key_reload, without waiting.
- * Returns a non-blocking descriptor, which the caller must close. It normally yields within 100 ms
- * the call's result in decimal, a space, the metrics or the detail, and a NUL. If it ends earlier,
- * or after DRAX_ERR_UNAVAILABLE, the node is starting or moving, so ask again. DRAX_ERR_SYSTEM. */
+/* Calls the method `metrics` or `key_reload` of the node, without waiting. Returns a non-blocking
+ * descriptor, which the caller must close. It yields the result of drax_node_metrics or
+ * drax_node_key_reload in decimal, a space, the metrics or the detail, and a NUL. If it ends
+ * earlier, the node has not answered within 5 s, so ask again. DRAX_ERR_SYSTEM. */
 DRAX_API int drax_node_standby_request(const drax_node_standby_t *self,
                                        drax_standby_request_t request);
 

@@ -102,6 +102,9 @@ typedef struct gateway_options {
     /* As direct_gateway_answer. NULL if storage runs in another process. */
     slice_t (*direct)(void *hint, gateway_bypass_t allowed, slice_t request, buffer_t *out);
     void *direct_hint;
+    /* Writes the outcome of `metrics` or `key_reload`. NULL unless the node is embedded. */
+    void (*operate)(void *hint, method_t method, buffer_t *outcome);
+    void *operate_hint;
 } gateway_options_t;
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options);

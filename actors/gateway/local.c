@@ -183,6 +183,27 @@ static void changes_pack(const gateway_actor_t *self, const sender_t *asker, buf
     stats_changes_pack(self->node.options.stats, out);
 }
 
+/* Replaces the outcome, because these two methods can fail. */
+static void operate(const gateway_options_t *options, method_t method, buffer_t *outcome) {
+    buffer_reset(outcome);
+    if (options->operate)
+        options->operate(options->operate_hint, method, outcome);
+    else
+        rpc_failure(outcome, RPC_INVALID_ARGUMENT,
+                    "only an embedded node has this method. draxd serves its metrics with --http, "
+                    "and reloads its secrets at SIGHUP");
+}
+
+static void metrics_pack(const gateway_actor_t *self, const sender_t *asker, buffer_t *out) {
+    (void) asker;
+    operate(&self->node.options, METHOD_METRICS, out);
+}
+
+static void key_reload_pack(const gateway_actor_t *self, const sender_t *asker, buffer_t *out) {
+    (void) asker;
+    operate(&self->node.options, METHOD_KEY_RELOAD, out);
+}
+
 /* Appends the result map. */
 typedef void local_handler_t(const gateway_actor_t *self, const sender_t *asker, buffer_t *out);
 

@@ -270,6 +270,7 @@ void gateway_readiness_pack(const gateway_actor_t *self, map_t *status) {
 
 void gateway_readiness_publish(const gateway_actor_t *self, stats_gateway_t *out) {
     metric_set(&out->standing, gateway_standing(self));
+    stats_text_set(out->member, sizeof out->member, self->node.client.of.member);
     stats_text_set(out->awaited, sizeof out->awaited,
                    gateway_standing_is_ready(self) ? "" : explain(self).text);
 }

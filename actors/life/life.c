@@ -369,7 +369,9 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .line_silence_ms = clients_line_silence_ms,
                                  .hint = self->front,
                                  .direct = self->options.direct ? direct_gateway_answer : nullptr,
-                                 .direct_hint = self->options.direct};
+                                 .direct_hint = self->options.direct,
+                                 .operate = self->options.operate,
+                                 .operate_hint = self->options.operate_hint};
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);
     self->actor = self->gateway;

@@ -39,6 +39,9 @@ typedef struct life_options {
     const extra_port_t *extra_port; /* only for the gateway; may be NULL */
     struct direct *direct;          /* of an embedded node (direct.h); else NULL */
     struct lines *lines;            /* likewise (host/lines.h) */
+    /* As in gateway_options_t. */
+    void (*operate)(void *hint, method_t method, buffer_t *outcome);
+    void *operate_hint;
     /* Carries the node's connections instead of TCP; may be NULL. */
     const transport_t *transport;
     /* Of each actor, where all three are in one process; else NULL. */

@@ -96,8 +96,11 @@ typedef struct node_shared {
 int node_start(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                char *detail, size_t detail_size);
 
-/* As drax_status, with a short timeout that does not depend on that of `store`. */
-int node_status_ask(drax_t *store, drax_result_t **out);
+/* A client of the standby's store, from drax_new. */
+int standby_store(const drax_node_standby_t *self, drax_t **out);
+/* As `operate` in gateway_options_t. */
+void node_operate(void *node, method_t method, buffer_t *outcome);
+
 /* Asks the node behind `store` once whether it is ready, as in drax_node_voters_wait, and explains
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
 bool node_status_ready(drax_t *store, size_t voters, char *out, size_t size);

@@ -1,32 +1,16 @@
 /* metrics.c: an embedded node's metrics, as text. The actors count in the node's own stats_t. */
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "actors/node/internal.h"
 #include "broker/base/standing.h"
 #include "broker/stats/exposition.h"
 
-static void member_find(drax_node_t *self, char out[static LIMIT_ADDR_BYTES]) {
-    drax_t *store = nullptr;
-    drax_result_t *status = nullptr;
-    size_t size;
-    if (drax_node_store(self, &store) == 0)
-        (void) node_status_ask(store, &status);
-    const drax_field_t *client_of = drax_field_find(drax_result_map(status), "client_of");
-    const char *member = drax_field_bytes(drax_field_find(client_of, "member"), &size);
-    snprintf(out, LIMIT_ADDR_BYTES, "%.*s", member ? (int) size : 0, member ? member : "");
-    drax_result_destroy(&status);
-    drax_destroy(&store);
-}
-
-/* Only a client instance asks its gateway, so that other nodes' metrics wait for no actor. A valid
- * address has no character that a label would have to escape. */
+/* A valid address has no character that a label would have to escape. */
 static void client_write(drax_node_t *self, exposition_t *writer) {
     const bool client = metric_get(&self->stats.gateway.standing) == STANDING_CLIENT;
-    char member[LIMIT_ADDR_BYTES] = "", labels[sizeof member + sizeof "member=\"\""];
-    if (client)
-        member_find(self, member);
+    char member[sizeof self->stats.gateway.member], labels[sizeof member + sizeof "member=\"\""];
+    (void) stats_text_get(self->stats.gateway.member, sizeof member, member);
     snprintf(labels, sizeof labels, "member=\"%s\"", member);
     metric_family(
         writer, METRIC_GAUGE, "drax_client_instance",

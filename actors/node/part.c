@@ -87,6 +87,8 @@ int parts_new(drax_node_t *self) {
                              .inproc = NODE_INPROC,
                              .direct = &self->direct,
                              .lines = self->lines,
+                             .operate = node_operate,
+                             .operate_hint = self,
                              .unbound = self->unbound,
                              .closed_time_runs = node_counts_closed_time(self),
                              .local_required = self->shared,

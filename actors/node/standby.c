@@ -20,7 +20,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/node/control.h"
 #include "actors/node/internal.h"
 #include "actors/node/notice.h"
 #include "actors/node/standby_rules.h"
@@ -63,7 +62,6 @@ struct drax_node_standby {
     standby_phase_t phase;
     first_start_t first_start;
     sigterm_entry_t sigterm;
-    control_t control;
 
     pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
     pthread_cond_t changed;
@@ -122,7 +120,6 @@ static void node_set(drax_node_standby_t *self, drax_node_t *node) {
     drax_node_t *before = self->node;
     self->node = node;
     pthread_mutex_unlock(&self->lock);
-    control_close(&self->control, self->settings.home);
     drax_node_stop(&before);
 }
 
@@ -264,12 +261,9 @@ static void standby_leave(drax_node_standby_t *self, char *detail) {
     const bool last = self->notice < 0 || notice_standby_remove(self->notice) || self->process == 1;
     if (last && self->notice >= 0 && !self->node)
         last_take_over(self, detail);
-    for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS)) {
+    for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS))
         if (!last || !stay_wanted(self))
             drax_node_hurry(self->node);
-        control_serve(&self->control, self->node);
-    }
-    control_close(&self->control, self->settings.home);
     notice_close(&self->notice, nullptr);
 }
 
@@ -280,9 +274,6 @@ static void *standby_main(void *hint) {
     while (!self->stopping) {
         pthread_mutex_unlock(&self->lock);
         int outcome = look(self, detail);
-        if (outcome == 0 && self->node)
-            control_listen(&self->control, self->settings.home);
-        control_serve(&self->control, self->node);
         const int64_t pulse = notice_pulse(self->settings.home);
         pthread_mutex_lock(&self->lock);
         self->same_looks = pulse == self->pulse ? self->same_looks + 1 : 0;
@@ -343,16 +334,20 @@ static int start_poll(void *hint, char *detail, size_t detail_size) {
     return drax_node_standby_start_poll(start->standby, start->store, detail, detail_size);
 }
 
-static int start_wait(drax_node_standby_t *self, char *detail, size_t detail_size) {
+int standby_store(const drax_node_standby_t *self, drax_t **out) {
     char endpoint[sizeof self->settings.home + sizeof "/."];
+    /* The ending keeps a comma in the path from beginning a list of addresses. */
+    snprintf(endpoint, sizeof endpoint, "%s/.", self->settings.home);
+    return drax_new(out, endpoint);
+}
+
+static int start_wait(drax_node_standby_t *self, char *detail, size_t detail_size) {
     while (drax_node_standby_starting(self))
         (void) usleep(OPEN_LOOK_MS * 1000);
     if (self->first_start.over)
         return 0;
-    /* The ending keeps a comma in the path from beginning a list of addresses. */
-    snprintf(endpoint, sizeof endpoint, "%s/.", self->settings.home);
     start_t start = {.standby = self};
-    int error = drax_new(&start.store, endpoint);
+    int error = standby_store(self, &start.store);
     if (error == 0)
         error = first_start_wait(start_poll, &start, detail, detail_size);
     drax_destroy(&start.store);
@@ -449,10 +444,6 @@ bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_
 
 int drax_node_standby_process(const drax_node_standby_t *self) {
     return notice_process(self->settings.home);
-}
-
-int drax_node_standby_request(const drax_node_standby_t *self, drax_standby_request_t request) {
-    return control_request(self->settings.home, request);
 }
 
 void drax_node_standby_hurry(drax_node_standby_t *self) {

@@ -52,7 +52,8 @@ static node_look_t data_look(const drax_field_t *status) {
     return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }
 
-int node_status_ask(drax_t *store, drax_result_t **out) {
+/* The short timeout does not depend on that of `store`. */
+static int status_ask(drax_t *store, drax_result_t **out) {
     *out = nullptr;
     drax_options_t *options = drax_options_new();
     if (!options)
@@ -65,7 +66,7 @@ int node_status_ask(drax_t *store, drax_result_t **out) {
 
 static node_look_t status_look(drax_t *store, size_t voters, char *out, size_t size) {
     drax_result_t *status;
-    const int error = node_status_ask(store, &status);
+    const int error = status_ask(store, &status);
     if (error) {
         snprintf(out, size, NO_STATUS, drax_error_text(error));
         return LOOK_UNKNOWN;

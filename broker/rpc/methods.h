@@ -166,6 +166,9 @@
   ROW(1, PING, "ping", ping_pack, 0, ANY_USER, NO_TXN, POINT, (PARAM_NONE), OPTIONS_NONE)          \
   ROW(60, CLUSTER_CHANGES, "cluster_changes", changes_pack, 0, ANY_USER, NO_TXN, POINT,            \
       (PARAM_NONE), OPTIONS_NONE)                                                                  \
+  ROW(61, METRICS, "metrics", metrics_pack, 0, ADMIN, NO_TXN, POINT, (PARAM_NONE), OPTIONS_NONE)   \
+  ROW(62, KEY_RELOAD, "key_reload", key_reload_pack, 0, ADMIN, NO_TXN, POINT,                      \
+      (PARAM_NONE), OPTIONS_NONE)                                                                  \
   ROW(19, STATUS, "status", status_pack, 0, ANY_USER, NO_TXN, POINT, (PARAM_NONE), OPTIONS_NONE)
 
 /* Requests about what the gateway keeps for the client's own connection. The gateway serves them

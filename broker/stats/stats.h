@@ -127,6 +127,7 @@ typedef struct stats_gateway {
     metric_t standing;     /* standing_t */
     metric_t confirmed_ms; /* when a quorum last confirmed that the state is current; 0: never */
     stats_letter_t awaited[STATS_SENTENCE_BYTES]; /* why the node is not ready; "" if it is */
+    stats_letter_t member[LIMIT_ADDR_BYTES];      /* that serves a client instance, or "" */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     stats_method_t methods[METHOD_END];

@@ -13,7 +13,8 @@
 #include "cli/libdrax/options.h"
 
 static bool describes_node(const call_spec_t *spec) {
-    return strcmp(spec->method, "ping") == 0 || strcmp(spec->method, "status") == 0;
+    return strcmp(spec->method, "ping") == 0 || strcmp(spec->method, "status") == 0 ||
+           strcmp(spec->method, "metrics") == 0 || strcmp(spec->method, "key_reload") == 0;
 }
 
 static bool needs_majority(const call_spec_t *spec) {

@@ -88,7 +88,7 @@ struct call {
     unsigned retries;
     bool of_lock;
     bool needs_majority;
-    bool describes_node; /* `status` or `ping` */
+    bool describes_node; /* as `status` and `ping` do */
     bool given_only;    /* it must not go to a learned address */
     bool parting;       /* gives a lock or a place in its queue back: drax_destroy waits for it */
     uint64_t cancel_ms; /* of a `lock`: from then on lock_cancel follows it; 0: never */

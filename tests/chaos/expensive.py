@@ -463,6 +463,8 @@ def membership(burst: Burst) -> None:
     burst.keys = burst.target.administrator
     burst.call("etcd_logins_off")
     burst.call("key_on")
+    burst.call("metrics")
+    burst.call("key_reload")
     burst.call("upgrade_finish")
     burst.call("compact", 1)  # no further, because other kinds search the whole history
     burst.call("revision_raise", burst.call("ping").get("revision", 0) + 1000)

@@ -49,6 +49,7 @@ SOCKETS = 8192
 # These errors mean that the generator is wrong, unless they depend on the state of the cluster.
 ILLEGAL = "INVALID_ARGUMENT", "UNKNOWN_METHOD", "PERMISSION_DENIED"
 STATE_DEPENDENT = "snapshot", "member_promote", "watch_cancel"
+EMBEDDED_ONLY = "metrics", "key_reload"
 
 
 class Run(NamedTuple):
@@ -191,6 +192,7 @@ class Expensive(KeyedTestCase):
         """The requests were legal, and no method was left out."""
         outcomes = {outcome for run in runs for outcome in run.outcomes}
         illegal = {(method, code) for method, code in outcomes if code in ILLEGAL}
+        illegal -= {(method, "INVALID_ARGUMENT") for method in EMBEDDED_ONLY}
         self.assertEqual({each for each in illegal if each[0] not in STATE_DEPENDENT}, set())
         if set(KINDS) == set(expensive.KINDS):
             self.assertEqual({method for method, _ in outcomes}, documented_methods())

@@ -1,6 +1,7 @@
 /* test_node_shared.c: one store for several standbys. A lock of the data directory excludes another
  * thread as it does another process, so one process can play them all. The Python binding's tests
  * have real processes. */
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -154,11 +155,38 @@ static void a_standby_takes_over_a_restored_store_with_ports(void **state) {
     drax_node_options_destroy(&options);
 }
 
+static const char *response_read(const user_t *user, drax_standby_request_t request) {
+    static char response[1 << 18];
+    struct pollfd item = {drax_node_standby_request(user->standby, request), POLLIN, 0};
+    assert_true(item.fd >= 0);
+    for (size_t size = 0; size == 0 || response[size - 1];) {
+        assert_int_equal(poll(&item, 1, NODE_WAIT_MS), 1);
+        const ssize_t part = read(item.fd, response + size, sizeof response - size);
+        assert_true(part > 0);
+        size += (size_t) part;
+    }
+    assert_int_equal(close(item.fd), 0);
+    return response;
+}
+
+static void a_standby_reaches_the_calls_of_the_nodes_process(void **state) {
+    user_t first = user_open(*state), second = user_open(*state);
+    value_put(first.store, "k", "v");
+    const char *metrics = response_read(&second, DRAX_STANDBY_METRICS);
+    assert_memory_equal(metrics, "0 # ", 4);
+    assert_non_null(strstr(metrics, "drax_requests_total{method=\"put\",code=\"OK\"} 1\n"));
+    assert_string_equal(response_read(&second, DRAX_STANDBY_KEY_RELOAD),
+                        "-2 the node has no cluster secret file");
+    user_close(&second);
+    user_close(&first);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_standby_takes_over_with_all_writes),
+        TEST(a_standby_reaches_the_calls_of_the_nodes_process),
         TEST(no_standby_creates_a_store_that_was_moved_away),
         TEST(an_open_is_compared_with_the_settings_of_the_present_run),
         TEST(a_standby_keeps_to_a_cluster_that_formed_after_its_open),

@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import io
 import logging
 import os
 import sys
@@ -14,7 +13,7 @@ from . import _signals
 from ._handle import Handle
 from ._native import CLIENT, Kind, Owned, check, detail_new, ffi, symbols, text_of
 from ._sleep import LONGEST_S, sleep
-from .errors import Closed, InUse, Timeout, Unavailable, Usage
+from .errors import Closed, InUse, Timeout, Usage
 
 Path = str | os.PathLike[str]
 
@@ -26,7 +25,6 @@ _OPTIONS = ffi.typeof("drax_node_options_t **")
 _REVISION = ffi.typeof("uint64_t *")
 _SAVED = ffi.typeof("drax_node_saved_t *")
 _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
-_RESPONSE_BYTES = 1 << 16  # of one read
 _LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
 _FORK_WAIT_S = 5  # limited, because the forking thread may hold a lock that the log line needs
 _LEAVE_STEP_MS = 100  # Python handles signals only between two calls into C
@@ -239,11 +237,6 @@ class EmbeddedNode:
         finally:
             _free(out[0])
 
-    def reload(self) -> None:
-        detail = detail_new()
-        code = self._node.call(self._lib.drax_node_key_reload, detail, len(detail))
-        check(code, text_of(detail))
-
     def close(self) -> None:
         self._node.close_all("the node is closed")
 
@@ -345,47 +338,6 @@ class SharedNode:
 
 
 AnyNode = EmbeddedNode | SharedNode
-
-
-class ControlRequest:
-    """A request to the process that runs a shared node. It is repeated after a takeover."""
-
-    def __init__(self, node: SharedNode, request: int) -> None:
-        self._node, self._request = node, request
-        self._connection: io.FileIO | None = None  # eventlet makes os.read wait
-        self._response = b""
-
-    def poll(self) -> str | None:
-        """Returns the text of the response, or None if there is none yet. Raises its error."""
-        if not self._connection:
-            self._send()
-        while self._connection and (part := self._read(self._connection)) is not None:
-            self._response += part
-            if part.endswith(b"\0"):
-                code, _, text = self._response[:-1].decode(errors="replace").partition(" ")
-                check(int(code), text)
-                return text
-            if not part:
-                self.close()
-        return None
-
-    def close(self) -> None:
-        connection, self._connection, self._response = self._connection, None, b""
-        if connection:
-            connection.close()
-
-    def _send(self) -> None:
-        self._node.check_failure()
-        fd = self._node.enter().call(symbols(node=True).drax_node_standby_request, self._request)
-        if fd != Unavailable.code:
-            self._connection = io.FileIO(check(fd))
-
-    @staticmethod
-    def _read(connection: io.FileIO) -> bytes | None:
-        try:
-            return connection.read(_RESPONSE_BYTES)
-        except ConnectionResetError:
-            return b""
 
 
 def _file_call(source: Any, function: Any, file: Path) -> int:

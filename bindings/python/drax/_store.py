@@ -31,7 +31,17 @@ from ._values import (
     prefix_end,
     prefix_range,
 )
-from .errors import Compacted, Error, KeyModified, KeyNotFound, LockLost, Timeout, Unavailable
+from .errors import (
+    Compacted,
+    Error,
+    InvalidArgument,
+    KeyModified,
+    KeyNotFound,
+    LockLost,
+    Timeout,
+    Unavailable,
+    Usage,
+)
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 # Requests the page after a key, or the first page, with these options.
@@ -42,7 +52,6 @@ _RESTARTS_MAX = 20  # of one list
 _RESTART_PAUSE_S = 0.005
 READY_POLL_S = 0.02
 DATA_POLL_S = 0.05
-_CONTROL_POLL_S = 0.01
 _random = random.SystemRandom()  # it differs after any fork, and leaves the program's seed alone
 
 
@@ -644,23 +653,12 @@ def wait_ready(self: Embedding, *, voters: int = 0, timeout: float | None = None
         yield Wait(self._engine, self._engine.client.out, READY_POLL_S)  # nothing reports this
 
 
-def _control(self: Embedding, request: int, timeout: float | None) -> Steps[str]:
-    assert isinstance(self._node, _node.SharedNode)
-    deadline = now() + self._engine.seconds(timeout)
-    with contextlib.closing(_node.ControlRequest(self._node, request)) as sent:
-        while (text := sent.poll()) is None:
-            if now() >= deadline:
-                raise Timeout(self._node.with_process("the node did not answer in time"))
-            yield from self._engine.pause(_CONTROL_POLL_S)
-    return text
-
-
 def metrics(self: Embedding, *, timeout: float | None = None) -> Steps[str]:
     """Returns the node's metrics in Prometheus' text format, also while it has no quorum."""
     self._engine.enter()
     if isinstance(self._node, _node.EmbeddedNode):
         return self._node.metrics()
-    return (yield from _control(self, lib.DRAX_STANDBY_METRICS, timeout))
+    return (yield from _read(self, "metrics", timeout=timeout))["text"]
 
 
 def reload(self: Embedding, *, timeout: float | None = None) -> Steps[None]:
@@ -668,8 +666,7 @@ def reload(self: Embedding, *, timeout: float | None = None) -> Steps[None]:
 
     Raises Usage if the node has no such file, or if that is invalid. The old secrets then stay.
     """
-    self._engine.enter()
-    if isinstance(self._node, _node.EmbeddedNode):
-        self._node.reload()
-    else:
-        yield from _control(self, lib.DRAX_STANDBY_KEY_RELOAD, timeout)
+    try:
+        yield from _read(self, "key_reload", timeout=timeout)
+    except InvalidArgument as error:
+        raise Usage(*error.args) from None

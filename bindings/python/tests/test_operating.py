@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import socket
 
 import drax
 from test_direct import GREEN
@@ -61,17 +60,6 @@ class Operating(SharedCase):
         self.assertIn("\ndrax_direct_gets_total 0\n", db.metrics())
         db.close()
         self.assertRaises(drax.Closed, db.metrics)
-        self.assertEqual(list(self.home.glob("run/control.*")), [])
-
-    def test_the_metrics_survive_a_silent_caller_and_a_deleted_socket(self) -> None:
-        db, path = self.share(), self.home / "run/control.ipc"
-        db.metrics()
-        self.assertEqual(path.stat().st_mode & 0o077, 0)
-        with socket.socket(socket.AF_UNIX) as silent:
-            silent.connect(str(path))
-            self.assertIn("# TYPE drax_", db.metrics())
-        path.unlink()
-        self.assertIn("# TYPE drax_", db.metrics())
 
     def test_a_wait_for_the_node_lets_greenlets_run_and_ends_with_ctrl_c(self) -> None:
         start = f"\nHOST = {self.process().pid}{STOPPING}"

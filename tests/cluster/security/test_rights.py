@@ -68,6 +68,8 @@ ADMINS: list[Call] = [
     ("key_on",),
     ("snapshot", 0, 0),
     ("verify", 0, 0),
+    ("metrics",),
+    ("key_reload",),
     ("user_list",),
     ("lease_list",),
     ("user_add", "x"),
