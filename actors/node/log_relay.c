@@ -73,7 +73,7 @@ void log_relay_sink(void *hint, log_level_t level, const char *actor, const char
     } else {
         self->dropped++;
     }
-    if (!self->running)
+    if (!self->running && !STAILQ_EMPTY(&self->lines)) /* a flush waits only for lines */
         thread_begin(self);
     pthread_mutex_unlock(&self->lock);
 }

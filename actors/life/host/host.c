@@ -222,7 +222,7 @@ bool host_was_ready(const host_t *self, size_t actor) {
 }
 
 uint64_t host_turn_ms(const host_t *self, size_t actor) {
-    return host_phase(self, actor) == LIFE_RUNNING ? self->actors[actor].turn_ms : 0;
+    return host_phase(self, actor) == LIFE_ENDED ? 0 : self->actors[actor].turn_ms;
 }
 
 scheduler_t *host_scheduler(host_t *self) {

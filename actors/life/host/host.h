@@ -65,7 +65,7 @@ host_phase_t host_phase(const host_t *self, size_t actor);
 bool host_has_reached(const host_t *self, host_phase_t phase);
 /* Whether the actor has been ready once. HOSTED_COUNT: all of them. */
 bool host_was_ready(const host_t *self, size_t actor);
-/* When the actor last showed that it works; 0 unless it is RUNNING. */
+/* When the actor last showed that it works; 0 before that, and once it has ENDED. */
 uint64_t host_turn_ms(const host_t *self, size_t actor);
 
 #endif
