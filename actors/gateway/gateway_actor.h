@@ -69,6 +69,9 @@ typedef struct gateway_bypass {
     uint64_t revision; /* a get must show no later one, or a `status` after it would go back */
 } gateway_bypass_t;
 
+/* Writes the outcome of the method `metrics` or `key_reload`. */
+typedef void gateway_operate_fn(void *hint, method_t method, buffer_t *outcome);
+
 typedef struct gateway_options {
     const post_t *post;
     const log_t *log;
@@ -102,8 +105,7 @@ typedef struct gateway_options {
     /* As direct_gateway_answer. NULL if storage runs in another process. */
     slice_t (*direct)(void *hint, gateway_bypass_t allowed, slice_t request, buffer_t *out);
     void *direct_hint;
-    /* Writes the outcome of `metrics` or `key_reload`. NULL unless the node is embedded. */
-    void (*operate)(void *hint, method_t method, buffer_t *outcome);
+    gateway_operate_fn *operate; /* NULL unless the node is embedded */
     void *operate_hint;
 } gateway_options_t;
 

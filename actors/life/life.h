@@ -7,6 +7,7 @@
 #ifndef DRAX_ACTORS_LIFE_H
 #define DRAX_ACTORS_LIFE_H
 
+#include "actors/gateway/gateway_actor.h"
 #include "actors/life/loop.h"
 #include "actors/life/port/extra_port.h"
 #include "actors/life/transport.h"
@@ -39,8 +40,7 @@ typedef struct life_options {
     const extra_port_t *extra_port; /* only for the gateway; may be NULL */
     struct direct *direct;          /* of an embedded node (direct.h); else NULL */
     struct lines *lines;            /* likewise (host/lines.h) */
-    /* As in gateway_options_t. */
-    void (*operate)(void *hint, method_t method, buffer_t *outcome);
+    gateway_operate_fn *operate;    /* likewise */
     void *operate_hint;
     /* Carries the node's connections instead of TCP; may be NULL. */
     const transport_t *transport;

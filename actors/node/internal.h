@@ -98,8 +98,6 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
 
 /* A client of the standby's store, from drax_new. */
 int standby_store(const drax_node_standby_t *self, drax_t **out);
-/* As `operate` in gateway_options_t. */
-void node_operate(void *node, method_t method, buffer_t *outcome);
 
 /* Asks the node behind `store` once whether it is ready, as in drax_node_voters_wait, and explains
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
@@ -137,6 +135,6 @@ int node_started_wait(drax_node_t *self, uint64_t timeout_ms);
 uint64_t deadline_after(uint64_t timeout_ms);
 
 /* Creates `host`, and returns as host_new does. */
-int parts_new(drax_node_t *self);
+int parts_new(drax_node_t *self, gateway_operate_fn *operate);
 
 #endif

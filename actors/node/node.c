@@ -26,6 +26,7 @@
 #include "broker/direct_hook.h"
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/pack/map.h"
 #include "broker/parent_only.h"
 #include "broker/thread.h"
 #include "store/home/claim.h"
@@ -305,6 +306,23 @@ int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
     return 0;
 }
 
+/* So that the other processes of a shared node reach these two calls. */
+static void operate_hook(void *node, method_t method, buffer_t *outcome) {
+    char *text = nullptr, detail[LIMIT_LOG_LINE_BYTES] = "out of memory";
+    const int error = method == METHOD_METRICS ? drax_node_metrics(node, &text)
+                                               : drax_node_key_reload(node, detail, sizeof detail);
+    if (error) {
+        rpc_failure(outcome, error == DRAX_ERR_USAGE ? RPC_INVALID_ARGUMENT : RPC_UNAVAILABLE,
+                    detail);
+        return;
+    }
+    rpc_success(outcome);
+    map_t result = map_begin(outcome);
+    if (text)
+        map_str(&result, "text", text);
+    free(text);
+}
+
 int node_error(int rc) {
     switch (rc) {
     case 0:
@@ -461,7 +479,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     if (!life_descriptors_left(CONTEXT_DESCRIPTORS) || !context_start(self))
         return DRAX_ERR_SYSTEM;
     rc = lines_new(&self->lines);
-    return node_error(rc ? rc : parts_new(self));
+    return node_error(rc ? rc : parts_new(self, operate_hook));
 }
 
 static void threads_join(drax_node_t *self) {

@@ -71,7 +71,7 @@ static uint64_t part_memory_bytes(const drax_node_t *self, actor_t actor) {
     return actor == ACTOR_STORAGE ? memory_share(actor, memory_group_limit("") / 2) : 0;
 }
 
-int parts_new(drax_node_t *self) {
+int parts_new(drax_node_t *self, gateway_operate_fn *operate) {
     host_options_t options = {
         .changed = part_changed, .failed = part_failed, .gateway_waits = pulse_set, .hint = self};
     for (size_t i = 0; i < HOSTED_COUNT; i++)
@@ -87,7 +87,7 @@ int parts_new(drax_node_t *self) {
                              .inproc = NODE_INPROC,
                              .direct = &self->direct,
                              .lines = self->lines,
-                             .operate = node_operate,
+                             .operate = operate,
                              .operate_hint = self,
                              .unbound = self->unbound,
                              .closed_time_runs = node_counts_closed_time(self),

@@ -1,34 +1,11 @@
-/* operate.c: the methods `metrics` and `key_reload`, by which other processes reach the two calls
- * of drax_node.h that work only in the node's own process.
- */
+/* standby_request.c: drax_node_standby_request, which makes one call on a thread of its own. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "actors/node/internal.h"
-#include "broker/pack/map.h"
 #include "broker/thread.h"
-
-/* ---- the node's side ---- */
-
-void node_operate(void *node, method_t method, buffer_t *outcome) {
-    char *text = nullptr, detail[LIMIT_LOG_LINE_BYTES] = "out of memory";
-    const int error = method == METHOD_METRICS ? drax_node_metrics(node, &text)
-                                               : drax_node_key_reload(node, detail, sizeof detail);
-    if (error) {
-        rpc_failure(outcome, error == DRAX_ERR_USAGE ? RPC_INVALID_ARGUMENT : RPC_UNAVAILABLE,
-                    detail);
-        return;
-    }
-    rpc_success(outcome);
-    map_t result = map_begin(outcome);
-    if (text)
-        map_str(&result, "text", text);
-    free(text);
-}
-
-/* ---- the side of any process ---- */
 
 typedef struct asking {
     drax_t *store;
