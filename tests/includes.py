@@ -37,7 +37,7 @@ SHOWS = {
                   " plan prepare restore saved shadow survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",
-    "actors/raft": "raft_actor",
+    "actors/raft": "raft_actor seeker",
     "actors/storage": "salvage storage_actor worker",
     "actors/gateway": "envelope gateway_actor",
     "actors/life": "direct extra_port host life lines loop",

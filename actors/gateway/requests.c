@@ -237,7 +237,7 @@ void gateway_requests_expire(gateway_actor_t *self, uint64_t at_ms) {
     }
 }
 
-/* ---- a client instance (actors/life/membership/client_instance.h) ---- */
+/* ---- a client instance (actors/raft/membership/client_instance.h) ---- */
 
 /* Until it has caught up, it refuses every call that needs data, because its copy is empty or old.
  * From the field `client_of` of its `status`, libdrax learns where to send those calls. */

@@ -3,7 +3,7 @@
  * The gateway is the first actor to stop, but new nodes need it to join. So it waits for the whole
  * node. It answers `status` and `member_add` meanwhile, and other calls only if it lingers.
  *
- * Owns: the time of the wait. Must not know: who is needed, which raft decides (raft/leave.c).
+ * Owns: the time of the wait. Must not know: who is needed, which raft decides in its leave.c.
  */
 #ifndef DRAX_ACTORS_GATEWAY_STAY_H
 #define DRAX_ACTORS_GATEWAY_STAY_H

@@ -6,12 +6,12 @@
  *   not_member.c     what a node does when it is told that it is not a member
  *   fork.c           a leader of this cluster has a different history than this node
  *   recovery.c       what the operator is told about a node that lost data
- *   leave.c          how long a stopping member of a fleet stays
+ * + leave.c          how long a stopping member of a fleet stays
  *   start.c          the node's identity, and creating a core from the stored log
  *   ready.c          carries out what the core wants done, and reports the status
  *   admin.c          membership and leadership requests
- *   fleet.c          the setting `voters`: notices, and the leader's steps
- *   seats.c          which of those steps is next
+ * + fleet.c          the setting `voters`: notices, and the leader's steps
+ * + seats.c          which of those steps is next
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
  *   superseded.c     a copy of this node's data directory has taken its place
@@ -24,19 +24,20 @@
  *   metrics.c        metrics
  *   quorum_rtt.c     round-trip times to the leader and to a quorum
  *   sound.c          whether the cluster can do without one node's state
- *   client_of.c      whose client this node is, while its cluster is full
+ * + client_of.c      whose client this node is, while its cluster is full
  *   post.c           sending messages, `problem`, random numbers
  *   peer_table.c     one row for what is known about each node
  *
+ * The files with a + are in membership/, beside the seeker (seeker.h), which is above them all.
  * A file calls only files below it in this list; tests/lint/circles.py checks that.
  */
 #ifndef DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 #define DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 
 #include "actors/raft/core/raft.h"
+#include "actors/raft/membership/seats.h"
 #include "actors/raft/phase.h"
 #include "actors/raft/raft_actor.h"
-#include "actors/raft/seats.h"
 #include "broker/error.h"
 
 #define RAFT_STATUS_MS 100u

@@ -12,7 +12,7 @@
  * have been removed while it was away.
  *
  * When all have moved at once, none can tell the others. They meet through the nodes named by
- * --peer (actors/life/membership/seeker.h).
+ * --peer (actors/raft/membership/seeker.h).
  */
 #include <stdio.h>
 #include <string.h>

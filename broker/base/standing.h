@@ -1,8 +1,8 @@
 /* standing.h: where a node stands in its cluster. It is the only definition of "ready" and "spare".
  *
  * The gateway gathers the facts of its own node (actors/gateway/readiness.c), and a fleet's leader
- * those of each member (actors/raft/seats.c). All others only read a result. The Raft core never
- * reads one. docs/internals/architecture.md draws the standings.
+ * those of each member (actors/raft/membership/seats.c). All others only read a result. The Raft
+ * core never reads one. docs/internals/architecture.md draws the standings.
  *
  * Invariant: nothing here has a side effect, or depends on an earlier standing.
  */

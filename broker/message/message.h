@@ -259,8 +259,8 @@ typedef enum {
     /* As KEY_ON, but etcd's logins stay as they are. A leader before 0.7.0 drops this message,
      * whereas it would ignore a flag in KEY_ON, and lock the etcd clients out. */
     ADMIN_KEY_ON_KEEP_LOGINS,
-    /* A member's notice, or the leader's release (actors/raft/fleet.c). id: the sender's setting
-     * `voters`; token: its machine. It has no result. */
+    /* A member's notice, or the leader's release (actors/raft/membership/fleet.c). id: the sender's
+     * setting `voters`; token: its machine. It has no result. */
     ADMIN_NOTICE,
     /* addr: of a member that this new node can join through. It stays within the node. */
     ADMIN_INTRODUCE,

@@ -8,7 +8,7 @@
 #include <zmq.h>
 
 #include "actors/life/membership/reach.h"
-#include "actors/life/membership/seeker.h"
+#include "actors/raft/membership/seeker.h"
 #include "broker/error.h"
 #include "broker/link/monitor.h"
 #include "broker/location.h"

@@ -1,5 +1,5 @@
 /* moves.c: all nodes restart at new addresses at once. The log has none of these addresses, so the
- * nodes can find each other only through --peer (actors/life/membership/seeker.h).
+ * nodes can find each other only through --peer (actors/raft/membership/seeker.h).
  */
 #include "actors/storage/internal.h"
 #include "tests/sim/world/world_internal.h"

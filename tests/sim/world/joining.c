@@ -1,4 +1,4 @@
-/* joining.c: runs a node's seeker (actors/life/membership/seeker.h) on simulated connections and
+/* joining.c: runs a node's seeker (actors/raft/membership/seeker.h) on simulated connections and
  * lookups, in the place of join.c.
  *
  * A node's --peer names all slots but its own. If the cluster is bootstrapped from a list, every

@@ -2,7 +2,7 @@
 #ifndef DRAX_TESTS_SIM_JOINING_H
 #define DRAX_TESTS_SIM_JOINING_H
 
-#include "actors/life/membership/seeker.h"
+#include "actors/raft/membership/seeker.h"
 
 /* The connection to one peer. */
 typedef struct join_line {

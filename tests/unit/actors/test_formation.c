@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/life/membership/formation.h"
 #include "actors/raft/internal.h"
+#include "actors/raft/membership/formation.h"
 #include "broker/rpc/rpc.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/raft_fixture.h"

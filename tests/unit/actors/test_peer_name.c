@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "actors/life/membership/join.h"
-#include "actors/life/membership/peer_name.h"
+#include "actors/raft/membership/peer_name.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "tests/support/name_server.h"

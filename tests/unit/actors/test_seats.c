@@ -1,7 +1,7 @@
 /* test_seats.c: the leader's policy for `voters`, by examples and for all small memberships. */
 #include <string.h>
 
-#include "actors/raft/seats.h"
+#include "actors/raft/membership/seats.h"
 #include "broker/base/minmax.h"
 #include "tests/support/test.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/life/membership/seeker.h"
 #include "actors/raft/internal.h"
+#include "actors/raft/membership/seeker.h"
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 #include "tests/support/text_msgpack.h"

@@ -1,4 +1,4 @@
-#include "actors/life/membership/formation.h"
+#include "actors/raft/membership/formation.h"
 
 #include <assert.h>
 #include <stdarg.h>

@@ -33,7 +33,7 @@
 #ifndef DRAX_ACTORS_FORMATION_H
 #define DRAX_ACTORS_FORMATION_H
 
-#include "actors/life/membership/peer_name.h"
+#include "actors/raft/membership/peer_name.h"
 #include "actors/raft/raft_actor.h"
 #include "broker/config/config.h"
 #include "broker/rpc/members.h"

@@ -1,5 +1,5 @@
 /* peer_name.c: see peer_name.h. */
-#include "actors/life/membership/peer_name.h"
+#include "actors/raft/membership/peer_name.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* seats.c: see seats.h. */
-#include "actors/raft/seats.h"
+#include "actors/raft/membership/seats.h"
 
 #include "broker/base/minmax.h"
 

@@ -1,4 +1,4 @@
-/* client_of.c: the raft actor of a client instance (actors/life/membership/client_instance.h).
+/* client_of.c: the raft actor of a client instance (actors/raft/membership/client_instance.h).
  *
  * It passes on to the gateway whose client the node is, and keeps that until the gateway reports
  * that the node has joined and caught up.

@@ -31,7 +31,7 @@
 #ifndef DRAX_ACTORS_SEEKER_H
 #define DRAX_ACTORS_SEEKER_H
 
-#include "actors/life/membership/peer_name.h"
+#include "actors/raft/membership/peer_name.h"
 #include "actors/raft/raft_actor.h"
 #include "broker/keys/handshake.h"
 

@@ -1,5 +1,5 @@
 /* client_instance.c: see client_instance.h. */
-#include "actors/life/membership/client_instance.h"
+#include "actors/raft/membership/client_instance.h"
 
 #include <string.h>
 

@@ -5,15 +5,15 @@
  *   any of those --the handshake fails--> PROBING --> CLOSED
  *   any --a timeout, a renewal, or nothing to ask--> CLOSED
  */
-#include "actors/life/membership/seeker.h"
+#include "actors/raft/membership/seeker.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/life/membership/client_instance.h"
-#include "actors/life/membership/formation.h"
+#include "actors/raft/membership/client_instance.h"
+#include "actors/raft/membership/formation.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/rpc/members.h"
