@@ -8,6 +8,7 @@
 #include "actors/raft/membership/seeker.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,35 @@ constexpr unsigned OTHER_CLUSTER_PAUSE_MS = RAFT_FOREIGN_MS / 3;
 static const char REMOVED_TEXT[] = "this node is no longer a member, and asks to be added again";
 static const char FULL_TEXT[] =
     "waiting: the cluster is full; this node returns when a member leaves";
+
+typedef enum {
+    SEEKER_IDLE,   /* it is starting or excluded, and asks nobody */
+    SEEKER_NEW,    /* it has no cluster yet */
+    SEEKER_LOWEST, /* it is new, and has the lowest address of a sampled name (peer_name.h) */
+    SEEKER_CROWD,  /* it is new, and has any other address of a sampled name */
+    SEEKER_CLIENT, /* it is new or was removed, and its cluster is full (client_instance.h) */
+    SEEKER_LOST,   /* it has a cluster, but seeks a leader, voters or an heir (raft_actor_seeks) */
+    SEEKER_MEMBER  /* it has all of those, and asks only some peers (member_asks) */
+} seeker_role_t;
+
+typedef struct seeker_rules {
+    bool asks_all;     /* it asks every peer repeatedly */
+    bool forms;        /* formation.h decides what the responses mean */
+    unsigned pause_ms; /* after a response */
+    unsigned spent_ms; /* instead, if the peer then makes way for the next address of the sample */
+    unsigned crowd_ms; /* the limit of crowd_pause_ms */
+} seeker_rules_t;
+
+/* A client's search must not take long, because the members may have only their stop-wait left. */
+static const seeker_rules_t RULES[] = {
+    [SEEKER_IDLE] = {false, false, SEEKER_PAUSE_MS, SEEKER_PAUSE_MS, 0},
+    [SEEKER_NEW] = {true, true, SEEKER_PAUSE_MS, SEEKER_PAUSE_MS, 0},
+    [SEEKER_LOWEST] = {true, true, LARGE_PAUSE_MS, SAMPLE_PAUSE_MS, 0},
+    [SEEKER_CROWD] = {true, true, LARGE_PAUSE_MS, SAMPLE_PAUSE_MS, UINT_MAX},
+    [SEEKER_CLIENT] = {true, false, CLIENT_INSTANCE_PAUSE_MS, SAMPLE_PAUSE_MS, PEER_NAME_LED_MS},
+    [SEEKER_LOST] = {true, false, SEEKER_PAUSE_MS, SEEKER_PAUSE_MS, 0},
+    [SEEKER_MEMBER] = {false, false, SEEKER_PAUSE_MS, PEER_NAME_LED_MS, 0},
+};
 
 typedef enum {
     CONTACT_CLOSED,
@@ -82,6 +112,20 @@ struct seeker {
     contact_t contacts[SETTINGS_PEERS_MAX];
 };
 
+/* The role is not stored, because any response can change it. */
+static seeker_role_t role_of(const seeker_t *self) {
+    if (self->client.active)
+        return SEEKER_CLIENT;
+    if (self->formation && !self->name.sampled)
+        return SEEKER_NEW;
+    if (self->formation)
+        return strcmp(self->settings.peers[0], self->settings.advertise) == 0 ? SEEKER_LOWEST
+                                                                              : SEEKER_CROWD;
+    if (!raft_actor_cluster(self->raft))
+        return SEEKER_IDLE;
+    return raft_actor_seeks(self->raft) ? SEEKER_LOST : SEEKER_MEMBER;
+}
+
 /* ---- connections ---- */
 
 static bool is_pending(const contact_t *contact) {
@@ -94,12 +138,8 @@ static bool is_pending(const contact_t *contact) {
  * not hurry either, because its roll call finds any cluster. Client instances that search are as
  * many. */
 static unsigned crowd_pause_ms(const seeker_t *self) {
-    const bool is_lowest = strcmp(self->settings.peers[0], self->settings.advertise) == 0;
-    if (!self->name.sampled || !(self->client.active || (self->formation && !is_lowest)))
-        return 0;
-    const unsigned pause_ms = (unsigned) peer_name_crowd_pause_ms(&self->name, self->raft);
-    /* The members may have only their stop-wait left, so a search must not take long. */
-    return self->client.active ? MIN_OF(pause_ms, PEER_NAME_LED_MS) : pause_ms;
+    const uint64_t most_ms = self->name.sampled ? RULES[role_of(self)].crowd_ms : 0;
+    return (unsigned) MIN_OF(peer_name_crowd_pause_ms(&self->name, self->raft), most_ms);
 }
 
 static void contact_close(seeker_t *self, size_t peer) {
@@ -112,10 +152,10 @@ static void contact_miss(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
     contact->tried = true;
     contact->rivalries = 0;
-    if (self->client.active)
-        client_instance_hear(&self->client, nullptr, now_ms);
-    else if (self->formation)
+    if (RULES[role_of(self)].forms)
         formation_miss(self->formation, peer);
+    else if (role_of(self) == SEEKER_CLIENT)
+        client_instance_hear(&self->client, nullptr, now_ms);
 }
 
 /* Writes one address of the peer's host name. Returns 0, DRAX_ENOTFOUND, or DRAX_EAGAIN while the
@@ -175,7 +215,8 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
         log_warning(self->log, "not joining: %s %s", self->settings.peers[peer],
                     handshake_advice(verdict));
     }
-    if (!verdict || self->client.active) /* a node that refuses our secrets may be in a cluster */
+    /* A node that refuses our secrets may be in a cluster, so it does not count as silent. */
+    if (!verdict || role_of(self) == SEEKER_CLIENT)
         contact_miss(self, peer, now_ms);
     return false;
 }
@@ -192,15 +233,11 @@ void seeker_refused(seeker_t *self, size_t peer, uint64_t now_ms) {
 /* ---- a node that is in a cluster ---- */
 
 static bool member_asks(const seeker_t *self, const contact_t *contact, uint64_t now_ms) {
-    uint64_t own = raft_actor_cluster(self->raft);
-    if (!own)
-        return false;
-    if (raft_actor_seeks(self->raft))
-        return true;
     if (!contact->cluster) /* under a name, it may begin to listen, and bootstrap, at any time */
         return self->name.followed[0] || !contact->asked_ms ||
                now_ms - contact->asked_ms >= SILENT_PAUSE_MS;
-    return contact->cluster != own && now_ms - contact->asked_ms >= OTHER_CLUSTER_PAUSE_MS;
+    return contact->cluster != raft_actor_cluster(self->raft) &&
+           now_ms - contact->asked_ms >= OTHER_CLUSTER_PAUSE_MS;
 }
 
 /* `node` is the status of a peer in this node's cluster. A peer that is no member itself cannot
@@ -213,7 +250,7 @@ static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t 
         return;
     contact->lacks_node = client_instance_fits(&self->client, members);
     const char *news = contact->lacks_node ? REMOVED_TEXT : FULL_TEXT;
-    if (news != self->logged && !self->client.active)
+    if (news != self->logged && role_of(self) != SEEKER_CLIENT)
         log_info(self->log, "%s", news);
     self->logged = news;
 }
@@ -286,7 +323,7 @@ static bool adds_next(seeker_t *self, size_t peer, uint64_t *id, uint32_t *ticke
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].state == CONTACT_ADDING)
             return false;
-    if (self->client.active && !self->client.room)
+    if (role_of(self) == SEEKER_CLIENT && !self->client.room)
         return false;
     if (self->formation)
         return raft_actor_wants_join(self->raft, id) &&
@@ -299,11 +336,12 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     const settings_t *settings = &self->settings;
     uint64_t id;
     uint32_t ticket = 0;
+    const seeker_role_t role = role_of(self);
     contact_state_t next = CONTACT_ASKING;
     if (adds_next(self, peer, &id, &ticket))
         next = CONTACT_ADDING;
-    else if (contact->is_new && self->name.followed[0] && raft_actor_cluster(self->raft) &&
-             !self->client.active)
+    else if (contact->is_new && self->name.followed[0] &&
+             (role == SEEKER_LOST || role == SEEKER_MEMBER))
         next = CONTACT_INTRODUCING;
     const bool hurried_in_vain = self->client.room && next != CONTACT_ADDING;
     self->client.room = false;
@@ -337,12 +375,11 @@ static bool formation_takes(seeker_t *self, size_t peer, const rpc_node_t *node)
 
 /* The formation of a client instance only hears of members that have room for it. */
 static void status_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
-    const bool was_client = self->client.active;
-    if (self->formation && !was_client &&
+    if (RULES[role_of(self)].forms &&
         !(formation_takes(self, peer, node) && formation_is_unanimous(self->formation, peer)))
         return;
     client_instance_hear(&self->client, node, now_ms);
-    if (self->formation && was_client && self->client.room && !self->client.moved)
+    if (self->formation && self->client.room && !self->client.moved)
         (void) formation_takes(self, peer, node);
     if (!self->formation && node)
         member_hear(self, peer, node, now_ms);
@@ -353,34 +390,25 @@ static bool contact_is_spent(const seeker_t *self, size_t peer) {
     const contact_t *contact = &self->contacts[peer];
     if (!peer_name_in_sample(&self->name, peer) || !contact->tried)
         return false;
-    if (self->client.active)
-        return true;
-    if (self->formation)
+    if (RULES[role_of(self)].forms)
         return !formation_keeps(self->formation, peer);
-    return !contact->is_new && !contact->lacks_node && !contact->rivalries;
-}
-
-static unsigned large_pause_ms(const seeker_t *self, size_t peer) {
-    const unsigned crowd_ms = crowd_pause_ms(self);
-    return contact_is_spent(self, peer) ? MAX_OF(SAMPLE_PAUSE_MS, crowd_ms)
-                                        : MAX_OF(LARGE_PAUSE_MS, crowd_ms / 4);
+    return role_of(self) == SEEKER_CLIENT ||
+           !(contact->is_new || contact->lacks_node || contact->rivalries);
 }
 
 /* The pause after a response. */
 static unsigned pause_ms(const seeker_t *self, size_t peer) {
-    if (self->client.active && !self->client.room && contact_is_spent(self, peer))
-        return large_pause_ms(self, peer);
-    if (self->client.active)
-        return self->client.room ? 0 : CLIENT_INSTANCE_PAUSE_MS;
-    if (self->formation && formation_hurries(self->formation, peer))
+    const contact_t *contact = &self->contacts[peer];
+    const seeker_rules_t *rules = &RULES[role_of(self)];
+    const bool hunts_rivals = role_of(self) == SEEKER_LOST && calls_roll(self) &&
+                              peer_name_roll_needs(&self->name, peer) && !contact->rivalries &&
+                              !contact->lacks_node;
+    if (self->client.room)
+        return 0;
+    if (hunts_rivals || (rules->forms && formation_hurries(self->formation, peer)))
         return SEEKER_HURRIED_MS;
-    if (self->formation && self->name.sampled)
-        return large_pause_ms(self, peer);
-    if (calls_roll(self) && peer_name_roll_needs(&self->name, peer) &&
-        !self->contacts[peer].rivalries && !self->contacts[peer].lacks_node)
-        return SEEKER_HURRIED_MS;
-    const bool idles = contact_is_spent(self, peer) && !raft_actor_seeks(self->raft);
-    return idles ? PEER_NAME_LED_MS : SEEKER_PAUSE_MS;
+    return contact_is_spent(self, peer) ? MAX_OF(rules->spent_ms, crowd_pause_ms(self))
+                                        : MAX_OF(rules->pause_ms, crowd_pause_ms(self) / 4);
 }
 
 bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
@@ -418,7 +446,7 @@ static void contact_rotate(seeker_t *self, size_t peer) {
 /* The peers of a large fleet are too many to renew their connections for nothing. */
 static bool contact_is_old(const seeker_t *self, size_t peer, uint64_t now_ms) {
     const contact_t *contact = &self->contacts[peer];
-    const bool large = self->client.active || self->name.sampled;
+    const bool large = role_of(self) == SEEKER_CLIENT || self->name.sampled;
     return contact->state == CONTACT_IDLE && now_ms - contact->link.opened_ms >= RENEW_MS &&
            !(large && address_numeric(self->settings.peers[peer]));
 }
@@ -436,11 +464,13 @@ static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
         return;
     if (contact_is_spent(self, peer))
         contact_rotate(self, peer);
-    bool wanted = self->formation || self->client.active || member_asks(self, contact, now_ms);
+    const seeker_role_t role = role_of(self);
+    const bool wanted =
+        RULES[role].asks_all || (role == SEEKER_MEMBER && member_asks(self, contact, now_ms));
     if (!wanted || contact_is_old(self, peer, now_ms))
         contact_close(self, peer);
     contact->deadline_ms =
-        now_ms + (self->client.active ? CLIENT_INSTANCE_PAUSE_MS : SEEKER_PAUSE_MS);
+        now_ms + (role == SEEKER_CLIENT ? CLIENT_INSTANCE_PAUSE_MS : SEEKER_PAUSE_MS);
     if (!wanted)
         return;
     int rc = contact->state == CONTACT_IDLE ? 0 : contact_open(self, peer, now_ms);
@@ -471,7 +501,7 @@ static void name_inform(seeker_t *self) {
     name->callers = raft_actor_callers(self->raft);
     if (self->settings.voters && (name->callers->count || self->client.active))
         name->met_cluster = true;
-    if (!self->formation && !raft_actor_seeks(self->raft) && !raft_actor_too_few(self->raft))
+    if (!self->formation && !raft_actor_seeks(self->raft))
         self->had_voters = true;
     if (!self->formation && !calls_roll(self))
         name->roll_from = name->cursor; /* it has no need to look for rivals yet */
@@ -495,8 +525,7 @@ static void name_follow(seeker_t *self, uint64_t now_ms) {
     if (self->io.routes_names && !found.count && !self->name.found.count)
         name_addresses_add(&found, self->name.followed); /* only `open` may know it */
     /* Until the name resolves, a member asks those that it knows, in case they have removed it. */
-    if (!found.count && !self->name.found.count && !self->client.active &&
-        raft_actor_cluster(self->raft) && raft_actor_seeks(self->raft))
+    if (!found.count && !self->name.found.count && role_of(self) == SEEKER_LOST)
         self->name.callers = raft_actor_members(self->raft);
     const uint64_t random = raft_actor_id(self->raft) + now_ms;
     /* Without any address, formation_restart logs that. */
@@ -545,7 +574,7 @@ static void members_take(seeker_t *self) {
 }
 
 bool seeker_keys_follow(seeker_t *self) {
-    if (!self->client.active)
+    if (role_of(self) != SEEKER_CLIENT)
         members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].link.handshake.proved && self->contacts[i].confirmed)

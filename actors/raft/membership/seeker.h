@@ -8,7 +8,7 @@
  * delays nothing, but only one member_add is pending at a time. If the node follows a name
  * (peer_name.h), all connections are replaced when its addresses change.
  *
- * A new node asks all peers repeatedly, and formation.h decides what their responses mean.
+ * The node has one role at a time, and the table in seeker.c has the rules of each role.
  *
  * A node that is in a cluster asks each peer until it reports that cluster. A peer in another
  * cluster is a `problem`, because the operator expects something else, but this node stays in its
@@ -21,9 +21,6 @@
  *
  * A member that follows a name introduces itself to each new node there, because the name may no
  * longer list any member. The new node then joins through it, and bootstraps no empty store.
- *
- * Of a large name, a node asks only a sample at a time (peer_name.h). While its cluster is full, it
- * asks only one member (client_instance.h).
  *
  * While a fleet has too few voters, its members keep asking all peers, because each may run on a
  * copy of one data directory (raft_actor_rivalled_set).
