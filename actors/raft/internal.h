@@ -250,7 +250,6 @@ typedef struct fleet {
     uint64_t stop_ms;          /* when that began */
     uint64_t last_call_index;  /* of its membership at its last call; 0: it has made none */
     uint64_t stay_boot;        /* of the gateway that has begun it */
-    bool rivalled;             /* as in raft_actor_rivalled_set */
     /* Used by the leader: */
     seats_step_t step;             /* the one that was chosen last */
     uint64_t step_ms, step_commit; /* when that was, and the commit index at that time */
@@ -323,6 +322,9 @@ struct raft_actor {
     config_t logged; /* the membership as it was last logged */
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
+    /* The seeker thinks that another node under --peer may be a copy of this cluster. With too few
+     * voters, a leader then admits nobody, or each copy would serve with its own new members. */
+    bool rivalled;
     fleet_t fleet;
     raft_client_t client;
     bool stopping, stop_over;

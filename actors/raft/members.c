@@ -167,10 +167,6 @@ uint64_t raft_actor_cluster(const raft_actor_t *self) {
     return self->core || self->problem == RAFT_PROBLEM_SECOND ? self->cluster : 0;
 }
 
-uint64_t raft_actor_id(const raft_actor_t *self) {
-    return self->node;
-}
-
 bool raft_actor_too_few(const raft_actor_t *self) {
     return self->core && config_pauses(raft_config(self->core), self->options.voters, self->node);
 }
@@ -180,12 +176,7 @@ bool raft_actor_seeks(const raft_actor_t *self) {
            self->fleet.stop == SEATS_WAITS;
 }
 
-void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled) {
-    self->fleet.rivalled = rivalled;
-}
-
-bool raft_actor_returns(const raft_actor_t *self, uint64_t *id) {
-    *id = self->node;
+bool raft_actor_returns(const raft_actor_t *self) {
     return self->options.voters && self->core && self->fleet.stop == SEATS_STAYS &&
            !raft_leader(self->core);
 }

@@ -66,7 +66,6 @@ void raft_actor_found(raft_actor_t *self, const config_t *members);
 /* This node waits for the new node `id` to found its cluster, as its status then tells: it knows of
  * no other, and if one comes about, it is told here first. 0 ends the wait. */
 void raft_actor_await(raft_actor_t *self, uint64_t id);
-uint64_t raft_actor_awaited(const raft_actor_t *self);
 /* A new random ticket for a join (member_t). It is never 0, and must never be stored on a disk. */
 uint32_t raft_actor_ticket(raft_actor_t *self);
 /* Another node has the same id: this one draws another. */
@@ -74,7 +73,6 @@ void raft_actor_rename(raft_actor_t *self);
 
 /* The cluster that this node takes part in, or will again once a second cluster is gone; 0: none. */
 uint64_t raft_actor_cluster(const raft_actor_t *self);
-uint64_t raft_actor_id(const raft_actor_t *self);
 /* A node of that cluster says that it is `member`, and where. */
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms);
 /* The node that --peer names as `addr` reports that it is in another cluster. That is a problem
@@ -87,16 +85,11 @@ bool raft_actor_too_few(const raft_actor_t *self);
 /* Whether a node in a cluster should look for others without a pause: it has no leader, its fleet
  * has too few voters, or it is stopping and waits to be replaced. */
 bool raft_actor_seeks(const raft_actor_t *self);
-/* Whether another node under --peer may be a copy of this cluster. While there are too few voters,
- * a leader then admits nobody, because each copy would go on to serve with its own new members. */
-void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled);
-/* Whether this node, as `id`, should ask to be added again if its cluster does not list it. */
-bool raft_actor_returns(const raft_actor_t *self, uint64_t *id);
+/* Whether this node should ask to be added again if its cluster does not list it. */
+bool raft_actor_returns(const raft_actor_t *self);
 /* Its latest membership; count 0: none. */
 const config_t *raft_actor_members(const raft_actor_t *self);
 
-size_t raft_actor_members_max(const raft_actor_t *self);
-bool raft_actor_may_be_client(const raft_actor_t *self);
 /* Makes this node a client instance, or updates what it has heard of its cluster. It stays one
  * until it has joined and caught up, or is excluded. */
 void raft_actor_client_set(raft_actor_t *self, const message_client_of_t *of,

@@ -193,10 +193,6 @@ void raft_actor_await(raft_actor_t *self, uint64_t id) {
     raft_status_send(self);
 }
 
-uint64_t raft_actor_awaited(const raft_actor_t *self) {
-    return self->awaits;
-}
-
 /* It stores the voters as its callers once, so that it bootstraps no empty store after a
  * restart. */
 void raft_actor_client_set(raft_actor_t *self, const message_client_of_t *of,

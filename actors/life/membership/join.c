@@ -212,7 +212,7 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
                             .probe = handshake_probe,
                             .close = connection_close,
                             .veto = transport ? nullptr : join_veto};
-    int rc = seeker_new(&self->seeker, raft, security->settings, &io, log);
+    int rc = seeker_new(&self->seeker, raft, security->settings, &io);
     return rc ? rc : loop_each_turn(loop, join_turn, join_deadline, self);
 }
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "actors/raft/internal.h"
 #include "broker/base/minmax.h"
 
 /* A contact may lack a leader for this long, and the node stays ready for twice as long. */
@@ -19,11 +20,11 @@ static const char SEARCH_TEXT[] = "waiting: a cluster exists, but no member with
 
 /* A node at a member's address takes the place of that member. */
 bool client_instance_fits(const client_instance_t *self, const config_t *members) {
-    bool fits = members->count < raft_actor_members_max(self->raft) ||
-                config_member(members, raft_actor_id(self->raft));
+    bool fits = members->count < self->raft->options.members_max ||
+                config_member(members, self->raft->node);
     for (size_t i = 0; i < members->count; i++)
-        fits = fits || strcmp(members->members[i].addr, self->settings->advertise) == 0 ||
-               strcmp(members->members[i].raft_addr, self->settings->raft_advertise) == 0;
+        fits = fits || strcmp(members->members[i].addr, self->raft->options.addr) == 0 ||
+               strcmp(members->members[i].raft_addr, self->raft->options.raft_addr) == 0;
     return fits;
 }
 
@@ -38,7 +39,7 @@ static void contact_set(client_instance_t *self, const char *address) {
 static void contact_draw(client_instance_t *self) {
     const config_t *members = &self->members;
     size_t at = raft_actor_ticket(self->raft) % members->count;
-    if (members->members[at].id == raft_actor_id(self->raft))
+    if (members->members[at].id == self->raft->node)
         at = (at + 1) % members->count;
     contact_set(self, members->members[at].addr);
 }
@@ -73,8 +74,7 @@ const char *client_instance_obstacle(const client_instance_t *self) {
 /* ---- what the peers say ---- */
 
 static bool is_outside(const client_instance_t *self) {
-    uint64_t id;
-    return raft_actor_wants_join(self->raft, &id) || raft_actor_returns(self->raft, &id);
+    return self->raft->phase == RAFT_JOINING || raft_actor_returns(self->raft);
 }
 
 /* Whether the status names members of a cluster that this node could be in. */
@@ -93,18 +93,18 @@ static bool is_current_member(const rpc_node_t *node) {
 /* Whether the status is a reason to become active. */
 static bool shows_no_room(const client_instance_t *self, const rpc_node_t *node) {
     if (node->client_instance)
-        return !config_member(&node->members, raft_actor_id(self->raft)) &&
+        return !config_member(&node->members, self->raft->node) &&
                node->members.index > raft_actor_members(self->raft)->index;
     return node->leader && is_current_member(node) && node->members.index <= node->commit &&
            !client_instance_fits(self, &node->members);
 }
 
 static void declare(client_instance_t *self) {
-    self->declared = raft_actor_may_be_client(self->raft);
+    self->declared = self->raft->options.embedded && self->raft->phase != RAFT_EXCLUDED;
     if (self->declared)
-        log_info(self->log, "the cluster is full, so this node is a client instance");
+        log_info(self->raft->log, "the cluster is full, so this node is a client instance");
     else if (!self->of.settled)
-        log_info(self->log, "%s", FULL_TEXT);
+        log_info(self->raft->log, "%s", FULL_TEXT);
     self->of.settled = !self->declared; /* then nothing depends on it */
 }
 
@@ -118,14 +118,15 @@ static bool most_learners_have_data(const rpc_node_t *node) {
 
 static void member_hear(client_instance_t *self, const rpc_node_t *node, uint64_t now_ms) {
     const bool full = !client_instance_fits(self, &node->members);
-    const bool listed = config_member(&node->members, raft_actor_id(self->raft));
+    const bool listed = config_member(&node->members, self->raft->node);
     const member_t *leader = config_member(&node->members, node->leader);
     if (full && !self->declared)
         declare(self);
     self->led_ms = now_ms;
     self->members = node->members;
     self->of.cluster = node->cluster;
-    self->of.leader = config_is_short(&node->members, self->settings->voters) ? 0 : node->leader;
+    self->of.leader =
+        config_is_short(&node->members, self->raft->options.voters) ? 0 : node->leader;
     memcpy(self->of.member, node->addr, sizeof self->of.member);
     self->room = !full && is_outside(self) && !(listed && raft_actor_cluster(self->raft));
     const bool settles = !self->of.settled && full && most_learners_have_data(node);
@@ -162,13 +163,12 @@ static void end_notice(client_instance_t *self) {
     const bool joined = self->declared ? !raft_actor_is_client(self->raft)
                                        : raft_actor_cluster(self->raft) && !is_outside(self);
     if (self->active && joined)
-        *self = (client_instance_t){
-            .raft = self->raft, .settings = self->settings, .log = self->log, .moved = true};
+        *self = (client_instance_t){.raft = self->raft, .moved = true};
 }
 
 void client_instance_hear(client_instance_t *self, const rpc_node_t *node, uint64_t now_ms) {
     end_notice(self);
-    if (self->moved || !self->settings->voters)
+    if (self->moved || !self->raft->options.voters)
         return; /* the status is from a former peer */
     const bool names = names_members(self, node);
     if (!self->active && !(names && is_outside(self) && shows_no_room(self, node)))

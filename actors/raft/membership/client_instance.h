@@ -22,18 +22,15 @@
 #define DRAX_ACTORS_CLIENT_INSTANCE_H
 
 #include "actors/raft/raft_actor.h"
-#include "broker/config/config.h"
 #include "broker/rpc/members.h"
 
 /* The pause between two requests. It does not grow with the fleet, because the survivors of a
  * scale-in have only the members' stop-wait to join. */
 constexpr unsigned CLIENT_INSTANCE_PAUSE_MS = 1000;
 
-/* Set the first three fields, which are borrowed, and leave the others zero. */
+/* Set `raft`, which is borrowed, and leave the other fields zero. */
 typedef struct client_instance {
     raft_actor_t *raft;
-    const settings_t *settings;
-    const log_t *log;
 
     bool active;                    /* it is attached or searching */
     char contact[LIMIT_ADDR_BYTES]; /* "" while it is searching */

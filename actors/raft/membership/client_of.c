@@ -7,16 +7,8 @@
 
 #include "actors/raft/internal.h"
 
-bool raft_actor_may_be_client(const raft_actor_t *self) {
-    return self->options.embedded && self->phase != RAFT_EXCLUDED;
-}
-
 bool raft_actor_is_client(const raft_actor_t *self) {
     return self->client.of.cluster != 0;
-}
-
-size_t raft_actor_members_max(const raft_actor_t *self) {
-    return self->options.members_max;
 }
 
 /* A former member would keep a connection to each member, and ask all of them for its place. */

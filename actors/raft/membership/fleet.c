@@ -160,7 +160,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
                            .no_room = config->count >= self->options.members_max,
                            .full = raft_cluster_full(self->core),
                            .disputed = self->digests.disputed,
-                           .rivalled = self->fleet.rivalled && raft_too_few(self->core),
+                           .rivalled = self->rivalled && raft_too_few(self->core),
                            .changing = raft_change_pending(self->core)};
     for (size_t i = 0; i < config->count; i++)
         facts.members[i] = member_facts(self, &config->members[i], now_ms);

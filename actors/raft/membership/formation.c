@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/raft/internal.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 
@@ -36,7 +37,6 @@ struct formation {
     raft_actor_t *raft;
     const settings_t *settings;
     peer_name_t *name;
-    const log_t *log;
     char list[LIMIT_PEERS_BYTES];
     uint32_t ticket; /* lets the leader repeat a reserved id whose answer was lost; 0: none yet */
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
@@ -59,7 +59,7 @@ __attribute__((format(printf, 2, 3))) static void log_once(formation_t *self, co
     if (strcmp(text, self->logged) == 0)
         return;
     memcpy(self->logged, text, sizeof text);
-    log_info(self->log, "%s", text);
+    log_info(self->raft->log, "%s", text);
 }
 
 static const char *name_of(const formation_t *self, size_t peer) {
@@ -331,10 +331,9 @@ static const char *bootstrap_obstacle(const formation_t *self) {
 
 /* Whether another node may still bootstrap with this node's earlier consent. */
 static bool founder_insists(const formation_t *self, const peer_t *founder) {
-    uint64_t id;
     if (founder->state != PEER_NEW)
         return founder->state != PEER_SILENT;
-    return raft_actor_wants_join(self->raft, &id) && founder->node.node != id &&
+    return self->raft->phase == RAFT_JOINING && founder->node.node != self->raft->node &&
            founder->node.awaits == founder->node.node;
 }
 
@@ -430,7 +429,7 @@ static void roll_restart(formation_t *self) {
 
 static bool peer_agrees(const formation_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
-    const uint64_t id = raft_actor_id(self->raft);
+    const uint64_t id = self->raft->node;
     if (self->peers[peer].state != PEER_NEW || strcmp(node->peers, self->list) != 0)
         return false;
     return node->node == id ? is_here(self, &node->members.members[0]) : node->awaits == id;
@@ -509,8 +508,8 @@ static bool id_taken(const formation_t *self, uint64_t id) {
 }
 
 static void decide(formation_t *self) {
-    uint64_t id;
-    if (!raft_actor_wants_join(self->raft, &id) || clusters_differ(self) || cluster_find(self, id))
+    const uint64_t id = self->raft->node;
+    if (self->raft->phase != RAFT_JOINING || clusters_differ(self) || cluster_find(self, id))
         self->calls_roll = false;
     else if (id_taken(self, id))
         raft_actor_rename(self->raft);
@@ -551,7 +550,7 @@ bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
     if (!self->ticket)
         self->ticket = raft_actor_ticket(self->raft);
     *ticket = self->ticket;
-    log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
+    log_debug(self->raft->log, "asking to join the cluster peer=%s", name_of(self, peer));
     self->add_peer = (peer + 1) % self->settings->peer_count;
     return true;
 }
@@ -660,7 +659,7 @@ void formation_obstacle(const formation_t *self, char *out, size_t size) {
 /* ---- creation and destruction ---- */
 
 int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *settings,
-                  peer_name_t *name, const log_t *log) {
+                  peer_name_t *name) {
     formation_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
@@ -668,7 +667,6 @@ int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *setti
     self->raft = raft;
     self->settings = settings;
     self->name = name;
-    self->log = log;
     if (name->followed[0])
         snprintf(self->list, sizeof self->list, "%s", name->followed);
     else

@@ -42,7 +42,7 @@ typedef struct formation formation_t;
 
 /* All arguments except `out` are borrowed. Returns 0 or DRAX_ENOMEM. */
 int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *settings,
-                  peer_name_t *name, const log_t *log);
+                  peer_name_t *name);
 void formation_destroy(formation_t **self);
 /* Forgets all statuses, because the peers have changed. Logs it if there are none. */
 void formation_restart(formation_t *self);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/raft/internal.h"
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
@@ -181,8 +182,7 @@ bool peer_name_lacks(const peer_name_t *self, const char *address) {
 
 /* Among many new nodes, only the founder decides when the cluster forms. */
 uint64_t peer_name_crowd_pause_ms(const peer_name_t *self, const raft_actor_t *raft) {
-    uint64_t id;
-    if (!self->guides && !(raft_actor_wants_join(raft, &id) && raft_actor_awaited(raft) != id))
+    if (!self->guides && !(raft->phase == RAFT_JOINING && raft->awaits != raft->node))
         return 0;
     return MIN_OF(self->found.count * ADDRESS_PAUSE_MS, CROWD_PAUSE_MAX_MS);
 }

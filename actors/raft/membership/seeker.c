@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/raft/internal.h"
 #include "actors/raft/membership/client_instance.h"
 #include "actors/raft/membership/formation.h"
 #include "broker/base/minmax.h"
@@ -101,7 +102,6 @@ struct seeker {
     raft_actor_t *raft;
     settings_t settings; /* a copy of the node's settings, because its peers change */
     seeker_io_t io;
-    const log_t *log;
     peer_name_t name;
     client_instance_t client;
     bool had_voters;        /* since its start, it has had a leader and enough voters */
@@ -212,7 +212,7 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
     handshake_verdict_t verdict = contact->link.handshake.verdict;
     if (self->formation && verdict && verdict != contact->logged) {
         contact->logged = verdict;
-        log_warning(self->log, "not joining: %s %s", self->settings.peers[peer],
+        log_warning(self->raft->log, "not joining: %s %s", self->settings.peers[peer],
                     handshake_advice(verdict));
     }
     /* A node that refuses our secrets may be in a cluster, so it does not count as silent. */
@@ -244,14 +244,13 @@ static bool member_asks(const seeker_t *self, const contact_t *contact, uint64_t
  * reach the leader. */
 static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t *node) {
     const config_t *members = &node->members;
-    uint64_t id;
-    if (!raft_actor_returns(self->raft, &id) || !config_member(members, node->node) ||
-        config_member(members, id))
+    if (!raft_actor_returns(self->raft) || !config_member(members, node->node) ||
+        config_member(members, self->raft->node))
         return;
     contact->lacks_node = client_instance_fits(&self->client, members);
     const char *news = contact->lacks_node ? REMOVED_TEXT : FULL_TEXT;
     if (news != self->logged && role_of(self) != SEEKER_CLIENT)
-        log_info(self->log, "%s", news);
+        log_info(self->raft->log, "%s", news);
     self->logged = news;
 }
 
@@ -259,7 +258,7 @@ static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t 
 static bool is_rival(const seeker_t *self, const rpc_node_t *node) {
     if (!raft_actor_too_few(self->raft) || node->cluster != raft_actor_cluster(self->raft))
         return false;
-    if (node->node == raft_actor_id(self->raft))
+    if (node->node == self->raft->node)
         return strcmp(node->addr, self->settings.advertise) != 0;
     return node->leader == node->node && !config_member(raft_actor_members(self->raft), node->node);
 }
@@ -268,7 +267,7 @@ static bool is_rival(const seeker_t *self, const rpc_node_t *node) {
 static void rival_notice(const seeker_t *self, contact_t *contact, const rpc_node_t *node) {
     contact->rivalries = is_rival(self, node) ? contact->rivalries + 1 : 0;
     if (contact->rivalries == 2)
-        log_warning(self->log,
+        log_warning(self->raft->log,
                     "admitting no instance, because %s runs on another copy of this cluster. Keep "
                     "one data directory, and start the other instances with empty ones",
                     node->addr);
@@ -317,28 +316,26 @@ static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uin
 
 /* ---- requests ---- */
 
-/* Whether to send member_add to the peer, and with which id and ticket. Only one is pending at a
- * time, because each would start a membership change, and the leader has room for only a few. */
-static bool adds_next(seeker_t *self, size_t peer, uint64_t *id, uint32_t *ticket) {
+/* Whether to send member_add to the peer, and with which ticket. Only one is pending at a time,
+ * because each would start a membership change, and the leader has room for only a few. */
+static bool adds_next(seeker_t *self, size_t peer, uint32_t *ticket) {
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].state == CONTACT_ADDING)
             return false;
     if (role_of(self) == SEEKER_CLIENT && !self->client.room)
         return false;
     if (self->formation)
-        return raft_actor_wants_join(self->raft, id) &&
-               formation_adds(self->formation, peer, ticket);
-    return raft_actor_returns(self->raft, id) && self->contacts[peer].lacks_node;
+        return self->raft->phase == RAFT_JOINING && formation_adds(self->formation, peer, ticket);
+    return raft_actor_returns(self->raft) && self->contacts[peer].lacks_node;
 }
 
 static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
     const settings_t *settings = &self->settings;
-    uint64_t id;
     uint32_t ticket = 0;
     const seeker_role_t role = role_of(self);
     contact_state_t next = CONTACT_ASKING;
-    if (adds_next(self, peer, &id, &ticket))
+    if (adds_next(self, peer, &ticket))
         next = CONTACT_ADDING;
     else if (contact->is_new && self->name.followed[0] &&
              (role == SEEKER_LOST || role == SEEKER_MEMBER))
@@ -354,8 +351,8 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     if (next == CONTACT_INTRODUCING)
         rpc_member_introduce(&request, self->msgid, settings->advertise, settings->raft_advertise);
     else if (next == CONTACT_ADDING)
-        rpc_member_add(&request, self->msgid, id, settings->advertise, settings->raft_advertise,
-                       ticket);
+        rpc_member_add(&request, self->msgid, self->raft->node, settings->advertise,
+                       settings->raft_advertise, ticket);
     else
         rpc_request_begin(&request, self->msgid, METHOD_STATUS, 0);
     if (!request.failed &&
@@ -527,7 +524,7 @@ static void name_follow(seeker_t *self, uint64_t now_ms) {
     /* Until the name resolves, a member asks those that it knows, in case they have removed it. */
     if (!found.count && !self->name.found.count && role_of(self) == SEEKER_LOST)
         self->name.callers = raft_actor_members(self->raft);
-    const uint64_t random = raft_actor_id(self->raft) + now_ms;
+    const uint64_t random = self->raft->node + now_ms;
     /* Without any address, formation_restart logs that. */
     if (peer_name_update(&self->name, &self->settings, &found, random, now_ms) ||
         !self->settings.peer_count)
@@ -597,7 +594,7 @@ static int formation_begin(seeker_t *self, uint64_t now_ms) {
         contact_close(self, i);
     }
     callers_take(self, now_ms);
-    return formation_new(&self->formation, self->raft, &self->settings, &self->name, self->log);
+    return formation_new(&self->formation, self->raft, &self->settings, &self->name);
 }
 
 static void formation_end(seeker_t *self) {
@@ -607,8 +604,7 @@ static void formation_end(seeker_t *self) {
 }
 
 int seeker_turn(seeker_t *self, uint64_t now_ms) {
-    uint64_t id;
-    bool joins = raft_actor_wants_join(self->raft, &id);
+    const bool joins = self->raft->phase == RAFT_JOINING;
     client_instance_turn(&self->client, now_ms);
     name_inform(self);
     if (self->formation && !joins)
@@ -619,7 +615,7 @@ int seeker_turn(seeker_t *self, uint64_t now_ms) {
     name_follow(self, now_ms);
     for (size_t i = 0; i < self->settings.peer_count && !self->client.moved; i++)
         contact_turn(self, i, now_ms);
-    raft_actor_rivalled_set(self->raft, is_rivalled(self));
+    self->raft->rivalled = is_rivalled(self);
     return 0;
 }
 
@@ -652,7 +648,7 @@ void seeker_obstacle(const seeker_t *self, char *out, size_t size) {
 }
 
 int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
-               const seeker_io_t *io, const log_t *log) {
+               const seeker_io_t *io) {
     seeker_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
@@ -660,10 +656,9 @@ int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
     self->raft = raft;
     self->settings = *settings;
     self->io = *io;
-    self->log = log;
-    self->client = (client_instance_t){.raft = raft, .settings = &self->settings, .log = log};
+    self->client = (client_instance_t){.raft = raft};
     contacts_reset(self);
-    return peer_name_init(&self->name, &self->settings, raft_actor_members_max(raft));
+    return peer_name_init(&self->name, &self->settings, raft->options.members_max);
 }
 
 void seeker_destroy(seeker_t **self) {

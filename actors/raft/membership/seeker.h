@@ -23,7 +23,7 @@
  * longer list any member. The new node then joins through it, and bootstraps no empty store.
  *
  * While a fleet has too few voters, its members keep asking all peers, because each may run on a
- * copy of one data directory (raft_actor_rivalled_set).
+ * copy of one data directory (`rivalled` in actors/raft/internal.h).
  */
 #ifndef DRAX_ACTORS_SEEKER_H
 #define DRAX_ACTORS_SEEKER_H
@@ -66,10 +66,10 @@ typedef struct seeker_io {
 
 typedef struct seeker seeker_t;
 
-/* One seeker serves one run of the raft actor. `raft` and `log` are borrowed, and `settings` and
- * `io` are copied. Returns 0 or DRAX_ENOMEM. */
+/* One seeker serves one run of the raft actor. `raft` is borrowed, and `settings` and `io` are
+ * copied. Returns 0 or DRAX_ENOMEM. */
 int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
-               const seeker_io_t *io, const log_t *log);
+               const seeker_io_t *io);
 /* Closes all connections, and does not use the raft actor. */
 void seeker_destroy(seeker_t **self);
 

@@ -204,7 +204,7 @@ static void joining_begin(process_t *raft) {
                             .close = line_close};
     self->met = self->client_disk == raft->machine->disks + 1;
     self->listed = 0;
-    if (seeker_new(&self->seeker, raft->raft, &self->settings, &io, &raft->log) != 0)
+    if (seeker_new(&self->seeker, raft->raft, &self->settings, &io) != 0)
         abort();
 }
 
@@ -259,9 +259,8 @@ bool joining_is_stranded(const machine_t *self) {
             return false;
     }
     const raft_actor_t *raft = self->processes[ACTOR_RAFT].raft;
-    uint64_t id;
     if (self->voters && raft) /* a removed node asks only --peer to add it again */
-        return wants(self) || raft_actor_returns(raft, &id);
+        return wants(self) || raft_actor_returns(raft);
     return self->world->counts.removals && !self->founds && wants(self);
 }
 

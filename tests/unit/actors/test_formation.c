@@ -28,7 +28,7 @@ static int setup(void **state) {
     storage_is_there(f);
     opened_comes(f, &(message_opened_t){.node = NODE});
     assert_int_equal(peer_name_init(&name, &settings, LIMIT_MEMBERS), 0);
-    return formation_new(&formation, f->raft, &settings, &name, &f->log);
+    return formation_new(&formation, f->raft, &settings, &name);
 }
 
 static int teardown(void **state) {
@@ -249,7 +249,7 @@ static void name_has(const char *hosts, bool truncated) {
 
 static void formation_renew(fixture_t *f) {
     formation_destroy(&formation);
-    assert_int_equal(formation_new(&formation, f->raft, &settings, &name, &f->log), 0);
+    assert_int_equal(formation_new(&formation, f->raft, &settings, &name), 0);
 }
 
 static void follows_a_name(fixture_t *f, const char *hosts) {

@@ -95,7 +95,7 @@ static fixture_t *node_start(uint32_t voters, const char *first, const char *sec
     (void) snprintf(settings.peers[1], LIMIT_ADDR_BYTES, "%s", second ? second : "");
     memset(peers, 0, sizeof peers);
     addresses = (typeof(addresses)){.list = "10.0.0.1:1,10.0.0.2:1"};
-    assert_int_equal(seeker_new(&seeker, f->raft, &settings, &io, &f->log), 0);
+    assert_int_equal(seeker_new(&seeker, f->raft, &settings, &io), 0);
     return f;
 }
 
@@ -471,7 +471,7 @@ static void an_only_voter_admits_nobody_beside_a_copy(void **state) {
     time_passes(f, 0);
     says(f, 0, CLUSTER, NODE, "new-a");
     time_passes(f, 0);
-    assert_true(f->raft->fleet.rivalled); /* the second address has not been tried */
+    assert_true(f->raft->rivalled); /* the second address has not been tried */
 
     static const char *const rivals[] = {
         "{\"cluster\": 77, \"node\": 5, \"addr\": \"new-b:1\"}",
@@ -479,12 +479,12 @@ static void an_only_voter_admits_nobody_beside_a_copy(void **state) {
     for (size_t i = 0; i < sizeof rivals / sizeof *rivals; i++) {
         answers(f, 1, rivals[i]);
         time_passes(f, SEEKER_PAUSE_MS);
-        assert_true(f->raft->fleet.rivalled);
+        assert_true(f->raft->rivalled);
     }
     assert_non_null(strstr(f->logged.warning, "new-b:1 runs on another copy"));
     says(f, 1, CLUSTER, 6, "new-b"); /* a removed member that wants to return */
     time_passes(f, 0);
-    assert_false(f->raft->fleet.rivalled);
+    assert_false(f->raft->rivalled);
 }
 
 /* ---- a full cluster ---- */
