@@ -6,12 +6,12 @@
  *   not_member.c     what a node does when it is told that it is not a member
  *   fork.c           a leader of this cluster has a different history than this node
  *   recovery.c       what the operator is told about a node that lost data
- * + leave.c          how long a stopping member of a fleet stays
  *   start.c          the node's identity, and creating a core from the stored log
  *   ready.c          carries out what the core wants done, and reports the status
  *   admin.c          membership and leadership requests
  * + fleet.c          the setting `voters`: notices, and the leader's steps
  * + seats.c          which of those steps is next
+ * + leave.c          how long a stopping member of a fleet stays
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
  *   superseded.c     a copy of this node's data directory has taken its place
@@ -243,18 +243,18 @@ typedef struct notice_sent {
 
 typedef struct fleet {
     notice_sent_t sent;
-    uint64_t notice_ms;        /* when the notice is repeated */
-    uint64_t led_ms, spare_ms; /* when it last knew a leader, and a member that no seat needs */
-    uint64_t leave_ms;         /* a stopping node waits for its removal until then at the latest */
+    uint64_t notice_ms;            /* when the notice is repeated */
+    seats_step_t step;             /* the one that this node, as leader, has chosen last */
+    uint64_t step_ms, step_commit; /* when that was, and the commit index at that time */
+} fleet_t;
+
+typedef struct leave {
     seats_stop_t stop;         /* of this node */
     uint64_t stop_ms;          /* when that began */
-    uint64_t last_call_index;  /* of its membership at its last call; 0: it has made none */
     uint64_t stay_boot;        /* of the gateway that has begun it */
-    /* Used by the leader: */
-    seats_step_t step;             /* the one that was chosen last */
-    uint64_t step_ms, step_commit; /* when that was, and the commit index at that time */
-    uint64_t due_ms;               /* when the next one is chosen */
-} fleet_t;
+    uint64_t last_call_index;  /* of its membership at its last call; 0: it has made none */
+    uint64_t led_ms, spare_ms; /* when it last knew a leader, and a member that no seat needs */
+} leave_t;
 
 typedef struct raft_client {
     message_client_of_t of; /* its `cluster` is 0 unless this node is a client instance */
@@ -325,11 +325,13 @@ struct raft_actor {
     /* The seeker thinks that another node under --peer may be a copy of this cluster. With too few
      * voters, a leader then admits nobody, or each copy would serve with its own new members. */
     bool rivalled;
+    uint64_t seats_ms; /* when a fleet's leader chooses its next step */
     fleet_t fleet;
+    leave_t leave;
     raft_client_t client;
     bool stopping, stop_over;
     bool leaving;     /* it is stopping, and waits for its removal */
-    uint64_t stop_ms; /* until when a leader waits for its successor */
+    uint64_t stop_ms; /* until when it waits for that, or as a leader for its successor */
 };
 
 /* peer_table.c */
@@ -539,16 +541,17 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t no
 
 /* leave.c */
 void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
-/* Call when a gateway has connected. A new one means that the node is not stopping after all. */
-void raft_stay_gateway_changed(raft_actor_t *self);
+/* Ends the wait of a stopping node, if it waits. */
+void raft_stay_end(raft_actor_t *self, const char *reason);
+/* Call when a gateway has connected. A new one means that the node is not stopping after all, and
+ * then the result is whether the core must be replaced. */
+bool raft_stay_gateway_changed(raft_actor_t *self);
 void raft_leave_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_leave_begin(raft_actor_t *self, uint64_t now_ms);
 /* Whether a stopping raft actor should go on waiting for its removal. */
 bool raft_leaves(const raft_actor_t *self, uint64_t now_ms);
 
-/* fleet.c; there is a core, except for the first function. */
-/* Ends the wait of a stopping node, if it waits. */
-void raft_stay_end(raft_actor_t *self, const char *reason);
+/* fleet.c; there is a core. */
 /* Takes a member's notice, or the leader's release. */
 void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether this node may add a node that has asked at `asked_ms`. */

@@ -173,11 +173,11 @@ bool raft_actor_too_few(const raft_actor_t *self) {
 
 bool raft_actor_seeks(const raft_actor_t *self) {
     return !self->core || !raft_leader(self->core) || raft_actor_too_few(self) ||
-           self->fleet.stop == SEATS_WAITS;
+           self->leave.stop == SEATS_WAITS;
 }
 
 bool raft_actor_returns(const raft_actor_t *self) {
-    return self->options.voters && self->core && self->fleet.stop == SEATS_STAYS &&
+    return self->options.voters && self->core && self->leave.stop == SEATS_STAYS &&
            !raft_leader(self->core);
 }
 

@@ -44,7 +44,8 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         /* If it is the same gateway, it moves its held reads to storage (gateway_held_park). */
         memset(self->reads_wanted, 0, sizeof self->reads_wanted);
         raft_actor_watched(self, false); /* until it says so */
-        raft_stay_gateway_changed(self);
+        if (raft_stay_gateway_changed(self))
+            raft_storage_ask(self);
         self->client.due = self->options.embedded && self->options.voters;
         raft_status_send(self);
     }

@@ -34,7 +34,7 @@ void raft_status_send(raft_actor_t *self) {
     status->damaged = self->digests.damage != DAMAGE_NONE;
     status->removed = self->problem == RAFT_PROBLEM_REMOVED;
     status->excluded = self->phase == RAFT_EXCLUDED || status->removed;
-    status->released = self->fleet.stop == SEATS_GOES;
+    status->released = self->leave.stop == SEATS_GOES;
     status->restored_alone = raft_restored_alone(self);
     status->missing = self->missing;
     status->gateway_boot = self->gateway_boot;

@@ -33,8 +33,8 @@ static const char RELEASED_TEXT[] = "the quorum does not need it";
 static seats_notice_t notice_own(const raft_actor_t *self) {
     return (seats_notice_t){.voters = self->options.voters,
                             .machine = self->options.machine,
-                            .stop = self->fleet.stop,
-                            .last_call = self->fleet.last_call_index != 0,
+                            .stop = self->leave.stop,
+                            .last_call = self->leave.last_call_index != 0,
                             .sound = raft_sound(self)};
 }
 
@@ -78,14 +78,6 @@ static fleet_member_t *member_find(raft_actor_t *self, uint64_t id, uint64_t boo
     return found;
 }
 
-void raft_stay_end(raft_actor_t *self, const char *reason) {
-    if (self->fleet.stop != SEATS_WAITS)
-        return;
-    log_info(self->log, "this node may stop, because %s", reason);
-    self->fleet.stop = SEATS_GOES;
-    self->status_due = true;
-}
-
 static void release_send(raft_actor_t *self, uint64_t id, uint64_t boot) {
     message_t out = {.kind = MESSAGE_ADMIN,
                      .admin = {.op = ADMIN_NOTICE, .token = boot, .flags = NOTICE_RELEASE}};
@@ -113,7 +105,7 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
         notice->stop = stop;
     notice->last_call |= (message->admin.flags & NOTICE_LAST_CALL) != 0;
     notice->sound = (message->admin.flags & NOTICE_SOUND) != 0;
-    self->fleet.due_ms = now_ms;
+    self->seats_ms = now_ms;
 }
 
 /* Only the present term counts. An earlier notice may hide a stop that another leader knows of, and
@@ -136,7 +128,7 @@ static seats_member_t member_facts(raft_actor_t *self, const member_t *member, u
                             .reservation = member_is_reserved(member)};
     raft_peer_facts_t peer;
     if (!raft_peer_facts(self->core, member->id, &peer)) {
-        facts.stop_ms = now_ms - self->fleet.stop_ms;
+        facts.stop_ms = now_ms - self->leave.stop_ms;
         facts.notice = notice_own(self);
         return facts;
     }
@@ -172,7 +164,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
 uint64_t raft_fleet_spares(raft_actor_t *self, learner_wait_t waits[static LIMIT_MEMBERS]) {
     if (!self->options.voters || !self->core || raft_role(self->core) != RAFT_LEADER)
         return 0;
-    const seats_facts_t facts = facts_gather(self, self->fleet.led_ms); /* as of the last turn */
+    const seats_facts_t facts = facts_gather(self, self->leave.led_ms); /* as of the last turn */
     uint64_t spares = 0;
     for (size_t i = 0; i < facts.count; i++) {
         const standing_t standing = seats_standing(&facts, &facts.members[i]);
@@ -261,7 +253,6 @@ static void steps_turn(raft_actor_t *self, uint64_t now_ms) {
 /* ---- the turn ---- */
 
 void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms) {
-    fleet_t *fleet = &self->fleet;
     if (!self->options.voters)
         return;
     const uint64_t leader = raft_leader(self->core);
@@ -271,17 +262,17 @@ void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms) {
         raft_actor_problem(self, RAFT_PROBLEM_TOO_FEW, "%s", STANDING_PAUSED_TEXT);
     if (leader && leader != self->node)
         notice_send(self, leader, now_ms);
-    if (now_ms < fleet->due_ms)
+    if (now_ms < self->seats_ms)
         return;
     if (keeps_seats(self))
         steps_turn(self, now_ms);
     else
-        fleet->step = (seats_step_t){0};
-    fleet->due_ms = now_ms + STEP_MS;
+        self->fleet.step = (seats_step_t){0};
+    self->seats_ms = now_ms + STEP_MS;
 }
 
 /* Otherwise the turns for the status are frequent enough. */
 uint64_t raft_fleet_deadline(const raft_actor_t *self) {
-    bool hurried = self->fleet.stop != SEATS_STAYS || self->fleet.step.action != SEATS_NOTHING;
-    return self->options.voters && hurried ? self->fleet.due_ms : UINT64_MAX;
+    bool hurried = self->leave.stop != SEATS_STAYS || self->fleet.step.action != SEATS_NOTHING;
+    return self->options.voters && hurried ? self->seats_ms : UINT64_MAX;
 }

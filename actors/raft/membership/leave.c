@@ -17,30 +17,37 @@ constexpr uint64_t LEADERLESS_TIMEOUTS = 2;
 constexpr uint64_t LEADERLESS_STAY_MS = 5000;
 
 static uint64_t leaderless_ms(const raft_actor_t *self) {
-    return self->fleet.led_ms + LEADERLESS_TIMEOUTS * self->options.election_timeout_ms;
+    return self->leave.led_ms + LEADERLESS_TIMEOUTS * self->options.election_timeout_ms;
 }
 
 void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
-    fleet_t *fleet = &self->fleet;
-    if (fleet->stop == SEATS_STAYS) {
-        fleet->stop = SEATS_WAITS;
-        fleet->stop_ms = now_ms;
+    leave_t *leave = &self->leave;
+    if (leave->stop == SEATS_STAYS) {
+        leave->stop = SEATS_WAITS;
+        leave->stop_ms = now_ms;
     }
-    if (message->stay.last_call && !fleet->last_call_index)
-        fleet->last_call_index = MAX_OF(raft_actor_members(self)->index, 1);
-    fleet->stay_boot = message->from_boot;
-    fleet->due_ms = now_ms;
+    if (message->stay.last_call && !leave->last_call_index)
+        leave->last_call_index = MAX_OF(raft_actor_members(self)->index, 1);
+    leave->stay_boot = message->from_boot;
+    self->seats_ms = now_ms;
+}
+
+void raft_stay_end(raft_actor_t *self, const char *reason) {
+    if (self->leave.stop != SEATS_WAITS)
+        return;
+    log_info(self->log, "this node may stop, because %s", reason);
+    self->leave.stop = SEATS_GOES;
+    self->status_due = true;
 }
 
 /* The leader remembers a stop for as long as the boot lasts, and a new core has a new one. */
-void raft_stay_gateway_changed(raft_actor_t *self) {
-    if (self->fleet.stop == SEATS_STAYS || self->stopping ||
-        self->fleet.stay_boot == self->post->boot(self->post->self, ACTOR_GATEWAY))
-        return;
-    self->fleet.stop = SEATS_STAYS;
-    self->fleet.last_call_index = 0;
-    if (self->core)
-        raft_storage_ask(self);
+bool raft_stay_gateway_changed(raft_actor_t *self) {
+    if (self->leave.stop == SEATS_STAYS || self->stopping ||
+        self->leave.stay_boot == self->post->boot(self->post->self, ACTOR_GATEWAY))
+        return false;
+    self->leave.stop = SEATS_STAYS;
+    self->leave.last_call_index = 0;
+    return self->core != nullptr;
 }
 
 /* An initial voter that joins late has no log at first, but the leader already counts on it. */
@@ -60,17 +67,17 @@ static bool is_member(const raft_actor_t *self) {
 }
 
 void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
-    fleet_t *fleet = &self->fleet;
+    leave_t *leave = &self->leave;
     if (!self->options.voters)
         return;
     const config_t *config = raft_actor_members(self);
     /* A start needs time too, and so does an election that waits for this node's disk. */
-    if (!fleet->led_ms ||
+    if (!leave->led_ms ||
         (self->core && (raft_leader(self->core) || !raft_hard_durable(self->core))))
-        fleet->led_ms = now_ms;
-    const bool shrinks = fleet->last_call_index && config->index > fleet->last_call_index;
+        leave->led_ms = now_ms;
+    const bool shrinks = leave->last_call_index && config->index > leave->last_call_index;
     if (shrinks || config->count > MIN_OF(config_voters(config), self->options.voters))
-        fleet->spare_ms = now_ms;
+        leave->spare_ms = now_ms;
     if (!is_member(self))
         raft_stay_end(self, "it is not a member");
     else if (now_ms >= leaderless_ms(self) + LEADERLESS_STAY_MS)
@@ -78,15 +85,13 @@ void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
 }
 
 void raft_leave_begin(raft_actor_t *self, uint64_t now_ms) {
-    self->fleet.stop = SEATS_GOES;
-    self->fleet.leave_ms = now_ms + RAFT_LEAVE_MS;
-    self->fleet.spare_ms = self->fleet.due_ms = now_ms;
+    self->leave.stop = SEATS_GOES;
+    self->leave.spare_ms = self->seats_ms = now_ms;
 }
 
 bool raft_leaves(const raft_actor_t *self, uint64_t now_ms) {
-    const fleet_t *fleet = &self->fleet;
-    if (!self->options.voters || !self->core || now_ms >= fleet->leave_ms)
+    if (!self->options.voters || !self->core || now_ms >= self->stop_ms)
         return false;
     return config_member(raft_config_committed(self->core), self->node) &&
-           now_ms < fleet->spare_ms + SPARE_NEWS_MS && now_ms < leaderless_ms(self);
+           now_ms < self->leave.spare_ms + SPARE_NEWS_MS && now_ms < leaderless_ms(self);
 }

@@ -83,13 +83,13 @@ static void demotion_judge(machine_t *leader, const config_t *after) {
 /* A voter that has a leader, and whose raft actor is not stopped yet, goes only if released. */
 static void stop_watch(machine_t *machine, const raft_actor_t *raft) {
     world_t *world = machine->world;
-    if (raft->fleet.last_call_index)
+    if (raft->leave.last_call_index)
         (void) ids_add(&world->fleet.last_calls, raft->node);
-    if (raft->fleet.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
+    if (raft->leave.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
         raft_voter(raft->core, raft->node))
         world->counts.released += ids_add(&world->fleet.released, raft->node);
     if (world->schedule->stop_wait_ms < SCHEDULE_PATIENT_MS && raft->stopping &&
-        raft->fleet.last_call_index && !ids_have(&world->fleet.released, raft->node) &&
+        raft->leave.last_call_index && !ids_have(&world->fleet.released, raft->node) &&
         raft_voter(raft->core, raft->node))
         world->fleet.went_unreleased = true;
 }
