@@ -1,7 +1,8 @@
 /* internal.h: the gateway actor's own struct. Read stage.h first. Only these files include it:
  *
  *   gateway_actor.c  life, messages, turns, and requests that are answered at once
- *   requests.c       routes the other requests through their stages; a client instance refuses them
+ *   client_of.c      what a client instance answers instead
+ *   requests.c       routes the other requests through their stages
  *   local.c          ping, status and the membership methods
  *   readiness.c      where the node stands, and what it logs until it is ready
  *
@@ -92,6 +93,8 @@ void gateway_read_index(gateway_actor_t *self, const message_read_t *ready);
 /* Ends the requests in the list by age whose time is over at `at_ms`. */
 void gateway_requests_expire(gateway_actor_t *self, uint64_t at_ms);
 uint64_t gateway_requests_deadline(const gateway_actor_t *self);
+
+/* client_of.c */
 void gateway_client_learn(gateway_actor_t *self, const message_t *message); /* MESSAGE_CLIENT_OF */
 /* Whether a client instance answers the request without serving it. If so, writes `outcome`. */
 bool gateway_client_answer(const gateway_node_t *node, const request_t *request, buffer_t *outcome);

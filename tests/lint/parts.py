@@ -26,7 +26,7 @@ GATEWAY: Owners = {
     "order": ("limits/order.c", "limits/count_ahead.c", "limits/unknown_users.c"),
     "watch": ("watch.c", "events.c", "questions.c", "watch_list.c"),
 }
-SEE_THE_GATEWAY = ("gateway_actor.c", "requests.c", "local.c", "readiness.c")
+SEE_THE_GATEWAY = ("gateway_actor.c", "client_of.c", "requests.c", "local.c", "readiness.c")
 
 
 def foreign_uses(folder: pathlib.Path, owners: Owners, access: str) -> list[str]:
