@@ -324,14 +324,14 @@ static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLE
         snprintf(text, LIMIT_PROBLEM_BYTES,
                  "no quorum would remain, because member %llu is down or behind; bring it back or "
                  "remove it first, or use force",
-                 (unsigned long long) admin->id);
+                 (unsigned long long) admin->lacking);
         return text;
     }
     if (admin_is_key_on(admin->op)) {
         snprintf(text, LIMIT_PROBLEM_BYTES,
                  "not possible: member %llu is unreachable, has no --key, or has a different "
                  "cluster secret file than the leader",
-                 (unsigned long long) admin->id);
+                 (unsigned long long) admin->lacking);
         return text;
     }
     if (admin->op == ADMIN_UPGRADE)

@@ -74,7 +74,7 @@ static int request_begin(raft_actor_t *self, admin_request_t *request, uint64_t 
     case ADMIN_KEY_ON:
     case ADMIN_KEY_ON_KEEP_LOGINS:
         return raft_key_on(self->core, admin->op == ADMIN_KEY_ON_KEEP_LOGINS, request->asked_ms,
-                           &request->index, &admin->id);
+                           &request->index, &admin->lacking);
     case ADMIN_ETCD_OPEN:
         return raft_etcd_open(self->core, &request->index);
     case ADMIN_MOVE:
@@ -161,7 +161,7 @@ static void request_end(raft_actor_t *self, admin_request_t *request, int code) 
                     "not removing member %llu: no quorum would remain, because member %llu is "
                     "down or behind",
                     (unsigned long long) admin->id, (unsigned long long) request->lacking);
-        admin->id = request->lacking;
+        admin->lacking = request->lacking;
     } else {
         request_log(self, admin, code);
     }

@@ -254,29 +254,28 @@ static void peer_move(raft_actor_t *self, const message_admin_t *admin, uint64_t
     moved_keep(self, &there, now_ms);
     raft_members_connect(self);
     raft_peer_facts_t peer;
-    if (raft_peer_facts(self->core, admin->id, &peer) && peer.boot == admin->token &&
-        peer.current && raft_match(self->core, admin->id) >= raft_config(self->core)->index)
+    if (raft_peer_facts(self->core, admin->id, &peer) && peer.boot == admin->boot && peer.current &&
+        raft_match(self->core, admin->id) >= raft_config(self->core)->index)
         member_move(self, admin);
 }
 
-/* `token` is the boot of who asks. */
 void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_t now_ms) {
     const member_t *member = config_member(raft_config(self->core), admin->id);
     bool own = admin->id == self->node;
     bool near = member && strcmp(member->raft_addr, admin->raft_addr) == 0;
     if (near && strcmp(member->addr, admin->addr) == 0)
         return;
-    if (own ? admin->token == raft_actor_boot(self) : near)
+    if (own ? admin->boot == raft_actor_boot(self) : near)
         member_move(self, admin);
-    else if (!own && member && raft_claim_accepted(self, admin->id, admin->token, now_ms))
+    else if (!own && member && raft_claim_accepted(self, admin->id, admin->boot, now_ms))
         peer_move(self, admin, now_ms);
     else if (own || !member ||
-             (admin->token && raft_clone_boot(self->core, admin->id) == admin->token))
-        raft_claim_refuse(self, admin->id, admin->token, admin->raft_addr, now_ms);
+             (admin->boot && raft_clone_boot(self->core, admin->id) == admin->boot))
+        raft_claim_refuse(self, admin->id, admin->boot, admin->raft_addr, now_ms);
 }
 
 void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leader) {
-    message_admin_t admin = {.op = ADMIN_MOVE, .id = self->node, .token = raft_actor_boot(self)};
+    message_admin_t admin = {.op = ADMIN_MOVE, .id = self->node, .boot = raft_actor_boot(self)};
     (void) snprintf(admin.addr, sizeof admin.addr, "%s", self->options.addr);
     (void) snprintf(admin.raft_addr, sizeof admin.raft_addr, "%s", self->options.raft_addr);
     if (leader == self->node) {

@@ -125,12 +125,12 @@ MESSAGE_ROW(15, SNAPSHOT_CHUNK, snapshot,
 MESSAGE_SAME(13, SNAPSHOT_OFFER, SNAPSHOT_CHUNK) /* the log that the follower needs is gone */
 MESSAGE_SAME(14, SNAPSHOT_FETCH, SNAPSHOT_CHUNK)
 
-/* These also pass between the gateway and raft. If REMOVE or KEY_ON is refused with DRAX_EINVAL
- * because a member is missing, `id` in the result is that member. */
+/* These also pass between the gateway and raft, and `token` names a request at its gateway. If
+ * REMOVE or KEY_ON fails with DRAX_EINVAL because a member is missing, `lacking` is that member. */
 MESSAGE_ROW(16, ADMIN, admin,
-    FIELD_U64(token) /* names the request at its gateway */
+    MESSAGE_FIELD(union { uint64_t token; uint64_t boot; uint64_t machine; };, FIELD_U64(token))
     FIELD_ENUM(admin_op_t, op, ADMIN_ADD, ADMIN_END - 1)
-    FIELD_ID(id)
+    MESSAGE_FIELD(union { uint64_t id; uint64_t lacking; uint64_t voters; };, FIELD_ID(id))
     MESSAGE_FIELD(union { char addr[LIMIT_ADDR_BYTES]; char name[LIMIT_ADDR_BYTES]; };,
                   FIELD_TEXT(addr, LIMIT_ADDR_BYTES))
     FIELD_TEXT(raft_addr, LIMIT_ADDR_BYTES)

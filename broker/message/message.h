@@ -250,7 +250,7 @@ typedef enum {
     ADMIN_REMOVE,    /* id */
     ADMIN_PROMOTE,   /* id */
     ADMIN_TRANSFER,  /* id, or 0: the most up-to-date voter */
-    ADMIN_MOVE,      /* id, addr, raft_addr: of who sends it; its boot as token. Has no result */
+    ADMIN_MOVE,      /* id, addr, raft_addr, boot: of who sends it. Has no result */
     ADMIN_UPGRADE,   /* the cluster's level to the highest that all members speak */
     ADMIN_KEY_ON,    /* keys and etcd's logins on, once all members have the same key file */
     ADMIN_ETCD_OPEN, /* etcd's logins off */
@@ -259,8 +259,8 @@ typedef enum {
     /* As KEY_ON, but etcd's logins stay as they are. A leader before 0.7.0 drops this message,
      * whereas it would ignore a flag in KEY_ON, and lock the etcd clients out. */
     ADMIN_KEY_ON_KEEP_LOGINS,
-    /* A member's notice, or the leader's release (actors/raft/membership/fleet.c). id: the sender's
-     * setting `voters`; token: its machine. It has no result. */
+    /* flags, voters, machine: a member's notice (actors/raft/membership/fleet.c). Or flags, boot:
+     * the leader's release of that boot. It has no result. */
     ADMIN_NOTICE,
     /* addr: of a member that this new node can join through. It stays within the node. */
     ADMIN_INTRODUCE,

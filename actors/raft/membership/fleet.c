@@ -24,7 +24,7 @@
 #define NOTICE_WAITS 4u
 #define NOTICE_LAST_CALL 8u
 #define NOTICE_PAUSES 16u  /* always set, because a leader of 0.10.0 shrinks no fleet without it */
-#define NOTICE_RELEASE 32u /* the leader's answer, whose `token` is the member's boot */
+#define NOTICE_RELEASE 32u /* the leader's answer, which names the member's boot */
 
 static const char RELEASED_TEXT[] = "the quorum does not need it";
 
@@ -61,8 +61,8 @@ static void notice_send(raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
     if (now_ms < self->fleet.notice_ms && memcmp(&sent, &self->fleet.sent, sizeof sent) == 0)
         return;
     message_t out = {.kind = MESSAGE_ADMIN, .admin = {.op = ADMIN_NOTICE, .flags = sent.flags}};
-    out.admin.id = notice.voters;
-    out.admin.token = notice.machine;
+    out.admin.voters = notice.voters;
+    out.admin.machine = notice.machine;
     if (!raft_actor_peer(self, leader, &out))
         return;
     self->fleet.sent = sent;
@@ -80,7 +80,7 @@ static fleet_member_t *member_find(raft_actor_t *self, uint64_t id, uint64_t boo
 
 static void release_send(raft_actor_t *self, uint64_t id, uint64_t boot) {
     message_t out = {.kind = MESSAGE_ADMIN,
-                     .admin = {.op = ADMIN_NOTICE, .token = boot, .flags = NOTICE_RELEASE}};
+                     .admin = {.op = ADMIN_NOTICE, .boot = boot, .flags = NOTICE_RELEASE}};
     (void) raft_actor_peer(self, id, &out); /* if it is lost, the next notice asks again */
 }
 
@@ -99,8 +99,8 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
         known->stop_ms = now_ms;
     if (notice->stop == SEATS_GOES && stop != SEATS_GOES)
         release_send(self, message->from, message->from_boot);
-    notice->voters = (uint32_t) MIN_OF(message->admin.id, LIMIT_MEMBERS);
-    notice->machine = (uint32_t) message->admin.token;
+    notice->voters = (uint32_t) MIN_OF(message->admin.voters, LIMIT_MEMBERS);
+    notice->machine = (uint32_t) message->admin.machine;
     if (stop > notice->stop) /* notices arrive in any order */
         notice->stop = stop;
     notice->last_call |= (message->admin.flags & NOTICE_LAST_CALL) != 0;
@@ -115,7 +115,7 @@ void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t no
         return;
     if (!(message->admin.flags & NOTICE_RELEASE))
         notice_take(self, message, now_ms);
-    else if (message->admin.token == raft_actor_boot(self))
+    else if (message->admin.boot == raft_actor_boot(self))
         raft_stay_end(self, RELEASED_TEXT);
 }
 
