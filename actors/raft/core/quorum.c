@@ -26,19 +26,18 @@ typedef struct tally {
     uint64_t (*value)(const progress_t *);
 } tally_t;
 
-static uint64_t voter_value(const raft_t *self, const tally_t *tally, uint64_t id) {
-    if (id == self->options.id)
-        return tally->own;
-    const progress_t *peer = peer_get(self, id);
-    assert(peer);
-    return id == tally->sure ? UINT64_MAX : tally->value(peer);
-}
+typedef struct answer {
+    uint64_t value;
+    bool copy;
+} answer_t;
 
 /* An only voter waits for nobody, because its original would be a quorum by itself anyway. */
-static bool voter_is_copy(const raft_t *self, uint64_t id) {
+static answer_t answer_of(const raft_t *self, const tally_t *tally, uint64_t id) {
     if (id == self->options.id)
-        return raft_is_copy(self) && !raft_only_voter(self);
-    return peer_get(self, id)->copy;
+        return (answer_t){tally->own, raft_is_copy(self) && !raft_only_voter(self)};
+    const progress_t *peer = peer_get(self, id);
+    assert(peer);
+    return (answer_t){id == tally->sure ? UINT64_MAX : tally->value(peer), peer->copy};
 }
 
 /* A voter counts until its removal or demotion is committed, because it could form a quorum of the
@@ -49,7 +48,7 @@ static uint64_t unanimous_value(const raft_t *self, const tally_t *tally) {
     for (const config_t *at = latest - (self->log.config_count > 1); at <= latest; at++)
         for (size_t i = 0; i < at->count; i++)
             if (at->members[i].role == MEMBER_VOTER)
-                least = MIN_OF(least, voter_value(self, tally, at->members[i].id));
+                least = MIN_OF(least, answer_of(self, tally, at->members[i].id).value);
     return least;
 }
 
@@ -63,10 +62,9 @@ uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const 
         const member_t *member = &config->members[i];
         if (member->role != MEMBER_VOTER)
             continue;
-        const uint64_t reached = voter_value(self, &tally, member->id);
-        const bool copy = voter_is_copy(self, member->id);
-        values[count++] = copy ? 0 : reached;
-        copies += copy;
+        const answer_t answer = answer_of(self, &tally, member->id);
+        values[count++] = answer.copy ? 0 : answer.value;
+        copies += answer.copy;
     }
     assert(count > 0);
     sort_descending(values, count);
