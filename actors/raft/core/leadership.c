@@ -72,10 +72,6 @@ static bool waits_for_leader(const raft_t *self, const progress_t *peer) {
            self->now_ms - since_ms > undelivered_ms(self) + bytes / LINK_MIN_BYTES_PER_MS;
 }
 
-static bool others_are_active(const raft_t *self) {
-    return peers_active(self) > config_voters(log_config(&self->log)) / 2;
-}
-
 /* ---- the transfer target ---- */
 
 static bool better(const raft_t *self, const progress_t *a, const progress_t *b) {
@@ -123,7 +119,7 @@ static bool has_new_entry(const raft_t *self) {
 
 bool leadership_wants_sample(const raft_t *self) {
     return stall_needs_sample(self) && !has_new_entry(self) && !self->leading.transfer_to &&
-           others_are_active(self);
+           others_are_quorum(self, peer_active);
 }
 
 static bool sample_is_due(const raft_t *self) {
@@ -145,7 +141,7 @@ void leadership_measure(raft_t *self) {
     }
     if (sample_is_due(self))
         *sample = (sample_t){SAMPLE_SENT, self->log.last, self->now_ms, 0, sample->score};
-    if (sample->state == SAMPLE_SENT && !others_are_active(self))
+    if (sample->state == SAMPLE_SENT && !others_are_quorum(self, peer_active))
         *sample = (sample_t){.begun_ms = sample->begun_ms, .score = sample->score};
 }
 

@@ -106,10 +106,3 @@ bool peer_active(const raft_t *self, const progress_t *peer) {
     return self->now_ms - peer->heard_ms < self->options.election_timeout_ms &&
            raft_voter(self, peer->id);
 }
-
-size_t peers_active(const raft_t *self) {
-    size_t count = 0;
-    for (size_t i = 0; i < self->leading.peer_count; i++)
-        count += peer_active(self, &self->leading.peers[i]);
-    return count;
-}
