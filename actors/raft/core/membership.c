@@ -352,8 +352,11 @@ static uint64_t copy_boot(const raft_t *self, uint64_t id) {
 }
 
 void membership_copies_admit(raft_t *self) {
+    bool any = raft_is_copy(self);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        any = any || self->leading.peers[i].copy;
     const config_t *config = log_config(&self->log);
-    for (const member_t *at = config->members; at < config->members + config->count; at++) {
+    for (const member_t *at = config->members; any && at < config->members + config->count; at++) {
         const uint64_t boot = copy_boot(self, at->id);
         if (!boot || at->ticket == ticket_of_copy(boot))
             continue;
