@@ -55,12 +55,9 @@ void raft_actor_destroy(raft_actor_t **self);
 bool raft_actor_wants_join(const raft_actor_t *self, uint64_t *id);
 /* The members that have contacted it, and may let it in; count 0: nobody is known. */
 const config_t *raft_actor_callers(const raft_actor_t *self);
-/* The cluster has the node as `id`. `members` is where its log will come from; with index 1 they are
- * the first ones, and the node is one of them. */
-void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *members);
-/* The same, but the leader has given the node a reserved `id` in the place of its own. */
-void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
-                          const config_t *members);
+/* The cluster has the node as `id`, which is its own or a reserved one. `members` is where its log
+ * will come from; with index 1 they are the first ones, and the node is one of them. */
+void raft_actor_joined(raft_actor_t *self, uint64_t id, uint64_t cluster, const config_t *members);
 /* A new cluster of `members`, all voters and this node among them. Each of them waits for it. */
 void raft_actor_found(raft_actor_t *self, const config_t *members);
 /* This node waits for the new node `id` to found its cluster, as its status then tells: it knows of

@@ -220,20 +220,14 @@ void raft_actor_found(raft_actor_t *self, const config_t *members) {
     cluster_draw(self, ORIGIN_FOUNDER, &first);
 }
 
-void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *members) {
+void raft_actor_joined(raft_actor_t *self, uint64_t id, uint64_t cluster, const config_t *members) {
     if (self->phase != RAFT_JOINING)
         return;
+    self->node = id;
     self->cluster = cluster;
     log_info(self->log, "joined a cluster cluster=%llu node=%llu", (unsigned long long) cluster,
              (unsigned long long) self->node);
     cluster_store(self, origin_decode(members), members);
-}
-
-void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
-                          const config_t *members) {
-    if (self->phase == RAFT_JOINING)
-        self->node = id;
-    raft_actor_joined(self, cluster, members);
 }
 
 uint32_t raft_actor_ticket(raft_actor_t *self) {

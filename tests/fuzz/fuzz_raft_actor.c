@@ -142,7 +142,7 @@ static void joined_step(side_t *self) {
     uint64_t id;
     members.members[0] = (member_t){.id = 2, MEMBER_VOTER, "h:1", "h:2"};
     if (raft_actor_wants_join(self->raft, &id))
-        raft_actor_joined(self->raft, 9, &members);
+        raft_actor_joined(self->raft, id, 9, &members);
 }
 
 static void step(side_t *self, fuzz_input_t *in) {

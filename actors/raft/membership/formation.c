@@ -109,7 +109,7 @@ static bool cluster_take(formation_t *self, uint64_t id, const rpc_node_t *node)
     bool initial = index == INITIAL_INDEX && config_voters(&members) == members.count &&
                    node->as_etcd == self->settings->as_etcd;
     members.index = initial ? INITIAL_INDEX : 0;
-    raft_actor_joined(self->raft, node->cluster, &members);
+    raft_actor_joined(self->raft, id, node->cluster, &members);
     return true;
 }
 
@@ -619,10 +619,10 @@ void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
     peer_t *asked = &self->peers[peer];
     asked->responses = HURRIED_RESPONSES + 1; /* a refused request is not repeated in a hurry */
     const member_t *added = node ? config_member(&node->members, node->added) : NULL;
-    if (added && node->cluster && self->ticket && is_here(self, added))
-        raft_actor_joined_as(self->raft, added->id, node->cluster, &node->members);
-    else if (node && node->cluster && node->members.count)
-        raft_actor_joined(self->raft, node->cluster, &node->members);
+    const uint64_t id =
+        added && self->ticket && is_here(self, added) ? added->id : self->raft->node;
+    if (node && node->cluster && node->members.count)
+        raft_actor_joined(self->raft, id, node->cluster, &node->members);
     else if (!self->stuck)
         refusal_log(self, asked, response);
 }

@@ -685,7 +685,7 @@ static void formatted_comes(fixture_t *f, const config_t *members) {
 static void joined(fixture_t *f) {
     config_t members = members_told();
     uint64_t id = is_new(f);
-    raft_actor_joined(f->raft, CLUSTER, &members);
+    raft_actor_joined(f->raft, id, CLUSTER, &members);
     assert_false(raft_actor_wants_join(f->raft, &id));
     message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
     assert_int_equal(format->format.cluster, CLUSTER);
@@ -877,7 +877,7 @@ static void a_node_with_peers_asks_to_join(void **state) {
     assert_int_equal(f->post.config.count, 0);
     assert_int_equal(f->post.hint.count, 3); /* where to look for the leader */
     assert_false(raft_actor_ops.ready(f->raft));
-    raft_actor_joined(f->raft, 1234, &f->post.hint); /* told twice: too late */
+    raft_actor_joined(f->raft, f->raft->node, 1234, &f->post.hint); /* told twice: too late */
     assert_null(fake_post_next(&f->post));
     f->now_ms += 10000;
     turn(f);
