@@ -71,6 +71,14 @@ static size_t fixed_count(const formation_t *self) {
     return self->name->sampled ? self->name->fixed : self->settings->peer_count;
 }
 
+/* How many of the first `among` peers are in this state. */
+static size_t peers_count(const formation_t *self, size_t among, peer_state_t state) {
+    size_t count = 0;
+    for (size_t i = 0; i < among; i++)
+        count += self->peers[i].state == state;
+    return count;
+}
+
 /* Whether `member` has this node's advertised addresses. */
 static bool is_here(const formation_t *self, const member_t *member) {
     return strcmp(member->addr, self->settings->advertise) == 0 &&
@@ -184,11 +192,12 @@ static bool cluster_find(formation_t *self, uint64_t id) {
 
 /* ---- no cluster exists yet ---- */
 
-static size_t own_entry(const formation_t *self, uint64_t id) {
+/* The first new peer that has `id`, and for which is_here gives `here`; or the number of peers. */
+static size_t peer_with_id(const formation_t *self, uint64_t id, bool here) {
     size_t i = 0;
     while (i < self->settings->peer_count &&
            (self->peers[i].state != PEER_NEW || self->peers[i].node.node != id ||
-            !is_here(self, &self->peers[i].node.members.members[0])))
+            is_here(self, &self->peers[i].node.members.members[0]) != here))
         i++;
     return i;
 }
@@ -247,10 +256,8 @@ static bool list_agrees(formation_t *self) {
 
 /* Whether every peer has reported a definite state or has timed out. */
 static bool all_known(const formation_t *self) {
-    for (size_t i = 0; i < fixed_count(self); i++)
-        if (self->peers[i].state == PEER_UNKNOWN || self->peers[i].state == PEER_STARTS)
-            return false;
-    return true;
+    return !peers_count(self, fixed_count(self), PEER_UNKNOWN) &&
+           !peers_count(self, fixed_count(self), PEER_STARTS);
 }
 
 static int member_order(const void *a, const void *b) {
@@ -305,13 +312,6 @@ static void bootstrap(formation_t *self, config_t nodes) {
         if (nodes.members[i].id == nodes.members[i - 1].id)
             return; /* copied data directories; those nodes will choose new ids */
     raft_actor_found(self->raft, &nodes);
-}
-
-static bool all_silent(const formation_t *self) {
-    for (size_t i = 0; i < self->settings->peer_count; i++)
-        if (self->peers[i].state != PEER_SILENT)
-            return false;
-    return true;
 }
 
 /* Why this node takes no part in a bootstrap, or NULL if it does. */
@@ -382,10 +382,10 @@ static bool may_bootstrap(formation_t *self, uint64_t id) {
     const settings_t *settings = self->settings;
     const char *obstacle = bootstrap_obstacle(self);
     const bool sampled = self->name->sampled;
-    size_t own = own_entry(self, id);
+    size_t own = peer_with_id(self, id, true);
     if (!all_known(self))
         return false;
-    if (!sampled && all_silent(self))
+    if (!sampled && peers_count(self, settings->peer_count, PEER_SILENT) == settings->peer_count)
         log_once(
             self,
             "waiting: no answer from --peer %s: check that a node is running there, that this is "
@@ -498,21 +498,12 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
         bootstrap(self, nodes_gather(self));
 }
 
-/* Whether another new node has this node's id, which happens if a data directory was copied. */
-static bool id_taken(const formation_t *self, uint64_t id) {
-    for (size_t i = 0; i < self->settings->peer_count; i++)
-        if (self->peers[i].state == PEER_NEW && self->peers[i].node.node == id &&
-            !is_here(self, &self->peers[i].node.members.members[0]))
-            return true;
-    return false;
-}
-
 static void decide(formation_t *self) {
     const uint64_t id = self->raft->node;
     if (self->raft->phase != RAFT_JOINING || clusters_differ(self) || cluster_find(self, id))
         self->calls_roll = false;
-    else if (id_taken(self, id))
-        raft_actor_rename(self->raft);
+    else if (peer_with_id(self, id, false) < self->settings->peer_count)
+        raft_actor_rename(self->raft); /* one of the two data directories is a copy */
     else
         bootstrap_turn(self, id);
 }
@@ -558,9 +549,7 @@ bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
 /* An address that is dead delays this only briefly, and one in a sample not at all. */
 bool formation_is_unanimous(formation_t *self, size_t peer) {
     const bool sampled = self->name->sampled;
-    size_t unknown = 0;
-    for (size_t i = 0; i < self->settings->peer_count; i++)
-        unknown += self->peers[i].state == PEER_UNKNOWN;
+    const size_t unknown = peers_count(self, self->settings->peer_count, PEER_UNKNOWN);
     const bool waits = sampled ? unknown > 1 && self->peers[peer].responses <= 1
                                : unknown && self->peers[peer].responses <= HURRIED_MEMBER_RESPONSES;
     return !waits && !clusters_differ(self);
