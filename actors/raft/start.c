@@ -323,7 +323,6 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .doubt_ms = self->options.doubt_ms,
                               .memory_bytes = self->options.memory_bytes,
                               .patient = patient,
-                              .keeps_learners = self->options.voters != 0,
                               .voters = self->options.voters,
                               .members_max = self->options.members_max,
                               .thrifty = true,

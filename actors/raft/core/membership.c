@@ -511,7 +511,7 @@ void membership_tick(raft_t *self) {
             ready = peer->id;
     }
     uint64_t index;
-    if (ready && !self->options.keeps_learners && change_allowed(self) == 0)
+    if (ready && !self->options.voters && change_allowed(self) == 0)
         (void) promote(self, ready, &index); /* without memory: tried again next time */
 }
 

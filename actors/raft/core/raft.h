@@ -53,8 +53,7 @@ typedef struct raft_options {
     uint64_t memory_bytes;        /* of the actor: lowers the limits on entries; 0: there is none */
     uint32_t doubt_ms;            /* the wait after a power loss; 0: RAFT_DOUBT_MS */
     bool patient;                 /* an only voter waits for its election timeout like any other */
-    bool keeps_learners;          /* a leader promotes a learner only if it is asked to */
-    uint32_t voters;              /* a fleet's setting, for raft_too_few; 0: it is no fleet */
+    uint32_t voters;              /* a fleet's setting; 0: it is no fleet */
     size_t members_max;           /* a leader adds no more; 0: LIMIT_MEMBERS */
     bool thrifty;                 /* followers that no majority needs are told later */
     uint32_t group_commit_ms;     /* how long a leader's entries may wait for more (group.c) */
@@ -228,9 +227,8 @@ int raft_transfer(raft_t *self, uint64_t id);
  * committed entry is not elected. Does nothing on others. */
 void raft_abdicate(raft_t *self);
 
-/* Without `keeps_learners`, the leader promotes a learner once it has kept up for a while. What one
- * still waits for; LEARNER_WAITS_NOTHING: nothing, or `id` is no learner, or this node does not
- * lead. */
+/* Without `voters`, the leader promotes a learner once it has kept up for a while. What one still
+ * waits for; LEARNER_WAITS_NOTHING: nothing, or `id` is no learner, or this node does not lead. */
 learner_wait_t raft_learner_wait(const raft_t *self, uint64_t id);
 
 typedef struct raft_peer_facts {
