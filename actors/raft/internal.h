@@ -29,7 +29,8 @@
  *   peer_table.c     one row for what is known about each node
  *
  * The files with a + are in membership/, beside the seeker (seeker.h), which is above them all.
- * A file calls only files below it in this list; tests/lint/circles.py checks that.
+ * A file calls only files below it in this list; tests/lint/circles.py checks that. One file
+ * changes each field, and only a part's owner reads it. tests/lint/parts.py lists the exceptions.
  */
 #ifndef DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 #define DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
@@ -259,7 +260,6 @@ typedef struct leave {
 typedef struct raft_client {
     message_client_of_t of; /* its `cluster` is 0 unless this node is a client instance */
     config_t members;
-    bool due; /* the gateway does not know the latest */
 } raft_client_t;
 
 struct raft_actor {
@@ -287,7 +287,6 @@ struct raft_actor {
     uint64_t foreign_ms; /* when foreign marks have gone on for too long; 0: there are none */
     uint64_t accepted_term; /* in which the operator has accepted a loss; 0: not at this start */
     peer_row_t peers[RAFT_PEER_ROWS];
-    refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;           /* of another cluster */
     caller_t fork_caller;      /* of this one, and refused by the core */
     uint64_t other_cluster_ms; /* when the other cluster was last heard of */
@@ -296,6 +295,7 @@ struct raft_actor {
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
     bool status_due;     /* the gateway does not know the latest */
+    bool client_due;     /* likewise, of `client` */
     uint64_t connect_ms; /* when the connections to peers are set up again */
     uint64_t gateway_boot;
     raft_t *core;
@@ -312,6 +312,19 @@ struct raft_actor {
     raft_role_t status_role;
     raft_loss_t status_loss;
     uint64_t reads_wanted[READS_END]; /* the gateway's last read_id; 0: all have their index */
+    config_t logged;                  /* the membership as it was last logged */
+    admin_request_t admins[RAFT_ADMIN_MAX];
+    size_t admin_count;
+    /* The seeker thinks that another node under --peer may be a copy of this cluster. With too few
+     * voters, a leader then admits nobody, or each copy would serve with its own new members. */
+    bool rivalled;
+    uint64_t seats_ms; /* when a fleet's leader chooses its next step */
+    bool stopping, stop_over;
+    bool leaving;     /* it is stopping, and waits for its removal */
+    uint64_t stop_ms; /* until when it waits for that, or as a leader for its successor */
+
+    /* The parts: */
+    refused_t refused[RAFT_REFUSED_MAX];
     pull_t pull;
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
@@ -319,19 +332,9 @@ struct raft_actor {
     metrics_t metrics;
     changes_t changes;
     quorum_rtt_t quorum_rtt;
-    config_t logged; /* the membership as it was last logged */
-    admin_request_t admins[RAFT_ADMIN_MAX];
-    size_t admin_count;
-    /* The seeker thinks that another node under --peer may be a copy of this cluster. With too few
-     * voters, a leader then admits nobody, or each copy would serve with its own new members. */
-    bool rivalled;
-    uint64_t seats_ms; /* when a fleet's leader chooses its next step */
     fleet_t fleet;
     leave_t leave;
     raft_client_t client;
-    bool stopping, stop_over;
-    bool leaving;     /* it is stopping, and waits for its removal */
-    uint64_t stop_ms; /* until when it waits for that, or as a leader for its successor */
 };
 
 /* peer_table.c */

@@ -46,7 +46,7 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         raft_actor_watched(self, false); /* until it says so */
         if (raft_stay_gateway_changed(self))
             raft_storage_ask(self);
-        self->client.due = self->options.embedded && self->options.voters;
+        self->client_due = self->options.embedded && self->options.voters;
         raft_status_send(self);
     }
 }
@@ -126,7 +126,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
     }
     raft_not_member_turn(self, now_ms);
     raft_other_cluster_turn(self, now_ms);
-    if (self->client.due)
+    if (self->client_due)
         raft_client_send(self);
     if (self->status_due)
         raft_status_send(self);

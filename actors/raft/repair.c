@@ -39,10 +39,10 @@ static uint64_t source_next(raft_actor_t *self, uint64_t leader) {
 
 /* Without a leader, a source gets several seconds for its first chunk, as its link may be slow. */
 static bool pull_goes_on(const raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
-    const pull_t *pull = &self->pull;
-    const bool awaited = !leader && raft_actor_connected(self, pull->from) &&
-                         pull->patience_ms < RAFT_PULL_RETRY_MAX_MS;
-    return pull->from && (pull->from == leader || awaited || raft_pull_advances(self, now_ms));
+    const uint64_t from = self->pull.from;
+    const bool awaited = !leader && raft_actor_connected(self, from) &&
+                         self->pull.patience_ms < RAFT_PULL_RETRY_MAX_MS;
+    return from && (from == leader || awaited || raft_pull_advances(self, now_ms));
 }
 
 /* Returns false if nothing can begin now. A leader also hands over, because nothing expires while

@@ -20,8 +20,8 @@ bool raft_client_rests(const raft_actor_t *self) {
 
 void raft_client_send(raft_actor_t *self) {
     message_t out = {.kind = MESSAGE_CLIENT_OF, .client_of = self->client.of};
-    self->client.due = message_config_set(&out, &self->client.members) != 0;
-    if (!self->client.due)
+    self->client_due = message_config_set(&out, &self->client.members) != 0;
+    if (!self->client_due)
         raft_actor_local(self, ACTOR_GATEWAY, &out);
 }
 
