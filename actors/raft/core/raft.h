@@ -334,7 +334,6 @@ bool election_log_fresh(const raft_t *self, const message_vote_t *vote);
 bool raft_log_has(const raft_t *self, uint64_t index, uint64_t term);
 /* Whether the leader of `term` has found where this node's log matches its own. */
 bool raft_log_compared(const raft_t *self, uint64_t term);
-bool raft_hard_durable(const raft_t *self); /* whether the term and the vote are on disk */
 uint64_t raft_term(const raft_t *self);
 uint64_t raft_vote(const raft_t *self);
 uint64_t raft_leader(const raft_t *self); /* 0: unknown */

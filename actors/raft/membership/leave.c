@@ -1,7 +1,7 @@
 /* leave.c: how long a stopping member of a fleet stays. Its stop has two waits:
  *
  *  1. The gateway sends STAY, and waits for `released` (actors/gateway/stay.h). That comes when the
- *     quorum does not need this node, or when there has been no leader for long.
+ *     quorum does not need this node. Without a leader, nobody can tell, because an outage may pass.
  *  2. Then this actor is stopped. It waits up to RAFT_LEAVE_MS for its removal, if there is a
  *     spare, or if the membership has changed since its last call.
  *
@@ -13,8 +13,6 @@
 /* A stopping node waits this long for a spare that its log may not show yet. */
 constexpr uint64_t SPARE_NEWS_MS = 3 * (uint64_t) RAFT_HEARTBEAT_MS;
 constexpr uint64_t LEADERLESS_TIMEOUTS = 2;
-/* Without a leader, the first wait lasts this much longer, because an election can be slow. */
-constexpr uint64_t LEADERLESS_STAY_MS = 5000;
 
 static uint64_t leaderless_ms(const raft_actor_t *self) {
     return self->leave.led_ms + LEADERLESS_TIMEOUTS * self->options.election_timeout_ms;
@@ -56,11 +54,12 @@ static bool is_voter_without_log(const raft_actor_t *self) {
     return !raft_config(self->core)->count && own && own->role == MEMBER_VOTER;
 }
 
-/* A node counts as a member until its removal is committed, because that can still be undone. */
+/* A node counts as a member until its removal is committed, because that can still be undone. The
+ * log of a client instance that was a member may still list it. */
 static bool is_member(const raft_actor_t *self) {
     if (!self->core)
         return self->phase == RAFT_WAITING; /* for example, it has just installed a snapshot */
-    return self->problem != RAFT_PROBLEM_REMOVED &&
+    return self->problem != RAFT_PROBLEM_REMOVED && !raft_client_rests(self) &&
            (config_member(raft_config(self->core), self->node) ||
             config_member(raft_config_committed(self->core), self->node) ||
             is_voter_without_log(self));
@@ -71,17 +70,13 @@ void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
     if (!self->options.voters)
         return;
     const config_t *config = raft_actor_members(self);
-    /* A start needs time too, and so does an election that waits for this node's disk. */
-    if (!leave->led_ms ||
-        (self->core && (raft_leader(self->core) || !raft_hard_durable(self->core))))
+    if (!leave->led_ms || (self->core && raft_leader(self->core))) /* a start needs time too */
         leave->led_ms = now_ms;
     const bool shrinks = leave->last_call_index && config->index > leave->last_call_index;
     if (shrinks || config->count > MIN_OF(config_voters(config), self->options.voters))
         leave->spare_ms = now_ms;
     if (!is_member(self))
         raft_stay_end(self, "it is not a member");
-    else if (now_ms >= leaderless_ms(self) + LEADERLESS_STAY_MS)
-        raft_stay_end(self, "there is no leader that could replace it");
 }
 
 void raft_leave_begin(raft_actor_t *self, uint64_t now_ms) {

@@ -449,31 +449,27 @@ static void a_learner_without_a_log_goes_at_once(void **state) {
     assert_true(status_taken(*state).released);
 }
 
-static void a_voter_stays_through_a_slow_election(void **state) {
+static void a_voter_stays_through_an_outage(void **state) {
     fixture_t *f = *state;
     log_open_with(f, "5v6v7v");
     follows(f, 2, 100);
     peers[6].dead = peers[7].dead = true;
     stay_comes(f, false);
-    time_pass(f, 6500);
+    time_pass(f, 60000);
     assert_false(status_taken(f).released);
-    time_pass(f, 2000);
-    assert_true(status_taken(f).released);
 }
 
-static void a_voter_stays_while_its_disk_delays_its_vote(void **state) {
+static void a_former_voter_that_is_a_client_instance_goes_at_once(void **state) {
     fixture_t *f = *state;
     log_open_with(f, "5v6v7v");
-    follows(f, 2, 100);
     peers[6].dead = peers[7].dead = true;
     stay_comes(f, false);
-    const message_vote_t vote = {.last_index = 9, .last_term = 2, .transfer = true};
-    peer_sends(f, 7, 3, (message_t){.kind = MESSAGE_VOTE, .vote = vote});
-    for (uint64_t end_ms = f->now_ms + 6000; f->now_ms < end_ms; f->now_ms += TICK_MS)
-        turn(f); /* and nobody answers its write */
-    time_pass(f, 6000);
+    time_pass(f, 100);
     assert_false(status_taken(f).released);
-    time_pass(f, 2500);
+    f->raft->options.members_max = 1;
+    const config_t members = {.index = 99, .count = 1, .members = {{.id = 9, MEMBER_VOTER}}};
+    raft_client_set(f->raft, &(message_client_of_t){.cluster = CLUSTER, .member = "9:1"}, &members);
+    time_pass(f, 100);
     assert_true(status_taken(f).released);
 }
 
@@ -618,8 +614,8 @@ int main(void) {
         T(an_initial_voter_without_a_log_waits_for_its_release),
         T(an_initial_voter_that_was_removed_goes_at_once),
         T(a_learner_without_a_log_goes_at_once),
-        T(a_voter_stays_through_a_slow_election),
-        T(a_voter_stays_while_its_disk_delays_its_vote),
+        T(a_voter_stays_through_an_outage),
+        T(a_former_voter_that_is_a_client_instance_goes_at_once),
         T(a_new_gateway_calls_the_stop_off),
         T(the_states_are_compared_while_a_voter_waits),
         T(a_last_call_pauses_the_fleet_until_a_node_joins),
