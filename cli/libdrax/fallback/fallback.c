@@ -5,8 +5,7 @@
 #include "cli/libdrax/fallback/encoded.h"
 
 static bool is_new(slice_t name) {
-    return encoded_is(name, "host") || encoded_is(name, "pid") ||
-           encoded_is(name, "heartbeat_ms") || encoded_is(name, "view");
+    return encoded_is(name, "host") || encoded_is(name, "pid") || encoded_is(name, "heartbeat_ms");
 }
 
 /* A write keeps its seq. Returns false if the request has no new option. */
@@ -32,31 +31,6 @@ static bool repeat_plainly(call_t *call) {
     return continues;
 }
 
-static bool lock_answered(drax_t *client, call_t *call) {
-    (void) client;
-    return call->error == DRAX_ERR_INVALID_ARGUMENT && repeat_plainly(call);
-}
-
-/* If the request is valid without its view, then the page has reached a node that has no views. */
-static bool viewless_page_answered(drax_t *client, call_t *call) {
-    (void) client;
-    if (call->error == 0 || call->error == DRAX_ERR_KEY_NOT_FOUND)
-        call_overrule(call, DRAX_ERR_COMPACTED, "this node does not have the view of the listing");
-    return false;
-}
-
-static bool page_answered(drax_t *client, call_t *call) {
-    (void) client;
-    if (call->error != DRAX_ERR_INVALID_ARGUMENT)
-        return false;
-    const encoded_t request = encoded_read(&call->request);
-    bool first = encoded_number(encoded_option(&request, "view")) == 0;
-    if (!repeat_plainly(call))
-        return false;
-    call->continues = first ? NULL : viewless_page_answered;
-    return true;
-}
-
 bool fallback_continues(drax_t *client, call_t *call) {
     if (call->error != DRAX_ERR_INVALID_ARGUMENT && call->error != DRAX_ERR_UNKNOWN_METHOD)
         return false;
@@ -65,8 +39,6 @@ bool fallback_continues(drax_t *client, call_t *call) {
         return add_answered(client, call);
     if (encoded_is(method, "txn"))
         return add_txn_answered(client, call);
-    if (encoded_is(method, "lock"))
-        return lock_answered(client, call);
-    return (encoded_is(method, "list") || encoded_is(method, "range")) &&
-           page_answered(client, call);
+    return encoded_is(method, "lock") && call->error == DRAX_ERR_INVALID_ARGUMENT &&
+           repeat_plainly(call);
 }

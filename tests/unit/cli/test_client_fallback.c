@@ -78,8 +78,8 @@ static gateway_action_t old_node(gateway_t *self, const request_t *request, buff
     }
     if (request->method == METHOD_ADD)
         return refuse(request, out, "UNKNOWN_METHOD");
-    if (has_text(self, "heartbeat_ms") || has_text(self, "host") || has_text(self, "view") ||
-        has_text(self, "add") || has_text(self, "invalid"))
+    if (has_text(self, "heartbeat_ms") || has_text(self, "host") || has_text(self, "add") ||
+        has_text(self, "invalid"))
         return refuse(request, out, "INVALID_ARGUMENT");
     if (request->method == METHOD_GET)
         return get_answer(request, out);
@@ -142,25 +142,6 @@ static void a_lock_is_repeated_with_its_seq_and_its_other_options(void **state) 
     assert_int_equal(drax_lock_new(f->drax, DRAX_TEXT("invalid"), 600000, NULL, 0, &lock), 0);
     assert_int_equal(drax_lock_take(lock, 0), DRAX_ERR_INVALID_ARGUMENT);
     requests_expect(f, "lock:1 lock:1 lock:1 lock:1");
-}
-
-static void a_first_page_is_repeated_and_a_later_one_is_compacted(void **state) {
-    const fixture_t *f = *state;
-    drax_result_t *page;
-    drax_options_view_set(f->options, 0);
-    assert_int_equal(drax_list(f->drax, DRAX_TEXT("d"), f->options, &page), 0);
-    assert_int_equal(drax_result_pair_count(page), 2);
-    assert_int_equal(drax_result_view(page), 0);
-    drax_result_destroy(&page);
-    drax_options_view_set(f->options, 5);
-    assert_int_equal(drax_range(f->drax, "a", 1, "b", 1, f->options, &page), DRAX_ERR_COMPACTED);
-    assert_null(page);
-    assert_int_equal(drax_list(f->drax, DRAX_TEXT("invalid"), f->options, NULL),
-                     DRAX_ERR_INVALID_ARGUMENT);
-    drax_options_view_set(f->options, DRAX_NO_VIEW);
-    assert_int_equal(drax_list(f->drax, DRAX_TEXT("invalid"), f->options, NULL),
-                     DRAX_ERR_INVALID_ARGUMENT);
-    requests_expect(f, "list list range range list list list");
 }
 
 static int64_t added(const fixture_t *f, int64_t amount) {
@@ -281,7 +262,6 @@ static void conflicts_do_not_run_ahead_of_an_unanswered_write(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_lock_is_repeated_with_its_seq_and_its_other_options),
-        TEST(a_first_page_is_repeated_and_a_later_one_is_compacted),
         TEST(an_add_becomes_a_swap),
         TEST(an_add_refuses_what_is_no_number),
         TEST(the_first_swap_has_the_seq_of_an_unanswered_add),
