@@ -225,7 +225,7 @@ DRAX_API int drax_options_fence_set(drax_options_t *self, const void *key, size_
 DRAX_API void drax_options_ttl_set(drax_options_t *self, uint64_t ttl_ms);
 /* get, exists, list, range: true answers from what the node has, without asking the cluster. */
 DRAX_API void drax_options_stale_set(drax_options_t *self, bool stale);
-/* list, range: at most so many pairs; 0: as many as fit in about 1 MiB. */
+/* list, range: at most so many pairs; 0: as many as fit in a page of about 1 MiB. */
 DRAX_API void drax_options_limit_set(drax_options_t *self, uint64_t limit);
 /* list, range: true leaves the values out. */
 DRAX_API void drax_options_keys_only_set(drax_options_t *self, bool keys_only);
@@ -242,13 +242,29 @@ DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
  */
 DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_t key_size);
 
+/* Any call whose result comes in pages: true makes one call read all of them, up to the option
+ * limit. The result is that of the first page, with the items of all. The client's timeout applies
+ * to each page, and the option timeout to all together.
+ *
+ * A list or range is from one revision, unless the node's disk is full or has failed. If the node
+ * loses that revision, for example in a failover, the call starts again up to 20 times, and then
+ * fails with DRAX_ERR_COMPACTED. Locks are in the order of their keys, each with its latest holder.
+ * A history has no gap from its `first` on, and reaches the revision at which the call began. */
+DRAX_API void drax_options_all_pages_set(drax_options_t *self, bool all_pages);
+
+/* With all_pages, gives each page but the last to `take`, so that a long list need not be in memory
+ * at once. The last page is the call's result. `take` must destroy the page. A NULL page says that
+ * the earlier pages are void. `take` runs as a drax_route_fn does. Locks are always joined. */
+typedef void drax_page_fn(void *arg, drax_result_t *page);
+DRAX_API void drax_options_page_set(drax_options_t *self, drax_page_fn *take, void *arg);
+
 #define DRAX_NO_VIEW UINT64_MAX
 
-/* list, range: reads all pages at the revision of the first. Pass 0 for the first page, and
- * drax_result_view of each page for the next one. A limit then applies to the pages together, so
- * lower it as they arrive. If the node no longer has the view, for example after a failover, the
- * call fails with DRAX_ERR_COMPACTED: start again. A node whose disk is full or has failed gives no
- * view, and reads each page at its current revision. DRAX_NO_VIEW is the default. */
+/* list, range: for a program that reads one page at a time, at the revision of the first. Pass 0
+ * for the first page, and drax_result_view of each page for the next one. A limit then applies to
+ * the pages together, so lower it as they arrive. If the node no longer has the view, the call fails
+ * with DRAX_ERR_COMPACTED: start again. A node whose disk is full or has failed gives no view, and
+ * reads each page at its current revision. DRAX_NO_VIEW is the default. */
 DRAX_API void drax_options_view_set(drax_options_t *self, uint64_t view);
 
 /* Read the fields that the options below add to a result with drax_field_find. PROTOCOL.md has the
@@ -325,13 +341,13 @@ DRAX_API int drax_exists_try(drax_t *self, const void *key, size_t key_size,
 
 /* pairs, more, revision: every key that begins with `directory` and a slash, in the order of bytes;
  * "" and "/" are the whole store. When `more` is true, the next page comes after the last key of
- * this one. Options: keys_only, limit, after, stale, view. DRAX_ERR_KEY_NOT_FOUND: nothing is
- * there. */
+ * this one. Options: all_pages, keys_only, limit, after, stale, view. DRAX_ERR_KEY_NOT_FOUND:
+ * nothing is there. */
 DRAX_API int drax_list(drax_t *self, const void *directory, size_t directory_size,
                        const drax_options_t *options, drax_result_t **out);
 
 /* pairs, count, more, revision: start <= key < end; an empty `end` means to the last key. Options:
- * limit, reverse, keys_only, count, count_only, stale, view. */
+ * all_pages, limit, reverse, keys_only, count, count_only, stale, view. */
 DRAX_API int drax_range(drax_t *self, const void *start, size_t start_size, const void *end,
                         size_t end_size, const drax_options_t *options, drax_result_t **out);
 
@@ -361,7 +377,7 @@ DRAX_API int drax_atomic_delete(drax_t *self, const void *key, size_t key_size, 
  * type, key, value (for a put) and index, and, if they are known, by (the user's name) and time (in
  * seconds since 1970). `first` is the oldest retained revision. While `next` is not above
  * `revision`, more changes may follow from `next` on, even after a page without events. Options:
- * from. */
+ * all_pages, from. */
 DRAX_API int drax_history(drax_t *self, const void *key, size_t key_size,
                           const drax_options_t *options, drax_result_t **out);
 DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t directory_size,
@@ -1021,7 +1037,7 @@ DRAX_API int drax_lock_holder_submit(drax_t *self, const void *key, size_t key_s
 /* locks, more, revision: the locks whose keys are in a range as for drax_range, in the order of
  * their tokens. Each is a map of key, token, holder, waiters (the first 100, in order) and waiting
  * (their total). A holder or waiter is a map of those of host, pid, age_ms and user that are known.
- * While `more` is true, ask again from the last token plus 1. Options: from, stale. */
+ * While `more` is true, ask again from the last token plus 1. Options: all_pages, from, stale. */
 DRAX_API int drax_lock_list(drax_t *self, const void *start, size_t start_size, const void *end,
                             size_t end_size, const drax_options_t *options, drax_result_t **out);
 
@@ -1237,8 +1253,8 @@ typedef struct drax_item {
  * into `capacity`. To read a nested array or map, call this again with its `field`. */
 DRAX_API void drax_field_items(const drax_field_t *self, drax_item_t *out, size_t capacity);
 
-/* Sets options from a map. Its names are after, alias, count, count_only, fence (an array of key
- * and token), from, full, keep_lease, keep_value, keys_only, lease, limit, pairs, previous,
+/* Sets options from a map. Its names are after, alias, all_pages, count, count_only, fence (an array
+ * of key and token), from, full, keep_lease, keep_value, keys_only, lease, limit, pairs, previous,
  * reverse, revision, shallow, stale, timeout_ms, ttl_ms, view and with_keys. DRAX_ERR_USAGE:
  * another name, or a value of the wrong kind. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_options_items_set(drax_options_t *self, const drax_item_t *map);
@@ -1250,9 +1266,13 @@ DRAX_API int drax_options_items_set(drax_options_t *self, const drax_item_t *map
 DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result,
                               size_t capacity);
 
+#define DRAX_FUTURE_PAGE 2
+
 /* Does drax_future_new, drax_future_request and drax_future_wait. `params` is an array, and
  * `options` is as for drax_options_items_set. Destroy *out whatever the outcome. It is NULL if the
- * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY. */
+ * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY. With all_pages, this
+ * and drax_future_wait return DRAX_FUTURE_PAGE for whatever a drax_page_fn would get. They write
+ * that page, or nil, to `result`, and it is valid until the next wait. */
 DRAX_API int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
                               const drax_item_t *params, const drax_item_t *options,
                               uint64_t wait_ms, drax_future_t **out, drax_item_t *result,

@@ -52,6 +52,19 @@ typedef struct call call_t;
  * its next request, with call_continue. It may put another function in its place. */
 typedef bool call_continues_fn(drax_t *client, call_t *call);
 
+/* The progress of a call that reads all pages; see listing.h. */
+typedef struct listing {
+    const struct paging *paging;
+    uint64_t page_ms;      /* the timeout of each page; 0: the deadline stays */
+    uint64_t limit, count; /* items that are wanted (0: all), and that have arrived */
+    uint64_t revision;     /* of the first page */
+    drax_result_t *last;   /* NULL, or the latest page; borrowed from `earlier` */
+    connection_t *viewer;  /* where that page came from */
+    unsigned restarts;
+    drax_page_fn *take; /* NULL: the pages are joined */
+    void *arg;
+} listing_t;
+
 /* What to ask; everything is borrowed. */
 typedef struct call_spec {
     const char *method;
@@ -103,6 +116,7 @@ struct call {
     unsigned continued;     /* how many requests came before the present one */
     drax_result_t *earlier; /* NULL, or a result of one of them; owned */
     buffer_t original;      /* empty, or the first of them, if the later ones are made from it */
+    listing_t listing;
 
     int error; /* DONE, and what follows */
     drax_result_t *result;

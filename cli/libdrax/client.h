@@ -6,6 +6,7 @@
  *   selection.c, schedule.c, trouble.c   its choice of endpoints, of times and of error texts
  *   watch*.c    streams of changes
  *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock
+ *   listing.c   reads all pages of a list
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
  *   fallback/   requests that an older cluster refuses

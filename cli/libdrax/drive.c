@@ -30,6 +30,7 @@
 #include "cli/libdrax/async/schedule.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/features/keeper.h"
+#include "cli/libdrax/features/listing.h"
 #include "cli/libdrax/options.h"
 #include "cli/libdrax/runtime/cancel.h"
 #include "cli/libdrax/watch.h"
@@ -145,6 +146,7 @@ typedef struct awaited {
 static void caller_cancelled(void *hint) {
     awaited_t *self = hint;
     client_lock(self->client);
+    self->call->listing.take = NULL; /* its argument may end with the thread */
     if (self->call->state == CALL_DONE)
         call_destroy(&self->call);
     else
@@ -171,7 +173,9 @@ int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
         call_finish(call, error, drax_error_text(error), NULL);
         client_call_settle(self, call);
     }
-    if (error != 0)
+    if (error != 0 && call->listing.paging && client_refusal(self) == 0)
+        client_flush(self); /* sends the request that closes its view */
+    else if (error != 0)
         client_nudge(self); /* the driver may be waiting for room */
     return client_call_end(self, call, out);
 }
@@ -545,6 +549,11 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
     int error = call_new(out, spec, msgid, spec->session ? spec->session : &self->id, seq);
     if (error != 0)
         return error;
+    if (spec->options && spec->options->all_pages &&
+        !listing_begin(*out, spec->options, self->timeout_ms)) {
+        call_destroy(out);
+        return DRAX_ERR_NO_MEMORY;
+    }
     self->msgid = msgid;
     self->identity.used = self->identity.used || !(*out)->describes_node;
     if (counted)

@@ -16,6 +16,7 @@ static const struct {
     void (*flag_set)(drax_options_t *, bool);
     void (*number_set)(drax_options_t *, uint64_t);
 } plain_options[] = {
+    {"all_pages", .flag_set = drax_options_all_pages_set},
     {"count", .flag_set = drax_options_count_set},
     {"count_only", .flag_set = drax_options_count_only_set},
     {"from", .number_set = drax_options_from_set},
@@ -116,6 +117,7 @@ int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
         drax_options_destroy(&chosen);
         return client_fail(self, error);
     }
+    drax_options_page_set(chosen, future_page_take, *out);
     future_request(*out, &request, &chosen, wait_ms > 0);
     return drax_future_wait(*out, wait_ms, result, capacity);
 }

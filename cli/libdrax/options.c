@@ -106,6 +106,15 @@ void drax_options_view_set(drax_options_t *self, uint64_t view) {
     self->view = view;
 }
 
+void drax_options_all_pages_set(drax_options_t *self, bool all_pages) {
+    self->all_pages = all_pages;
+}
+
+void drax_options_page_set(drax_options_t *self, drax_page_fn *take, void *arg) {
+    self->page_take = take;
+    self->page_arg = arg;
+}
+
 /* Replaces bytes that are owned. */
 static int bytes_set(uint8_t **to, size_t *to_size, const void *data, size_t size) {
     uint8_t *copy = NULL;

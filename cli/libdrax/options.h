@@ -36,7 +36,9 @@ struct drax_options {
     uint64_t revision; /* 0: none */
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
-    bool no_discovery; /* the client's own */
+    bool no_discovery, all_pages; /* the client's own */
+    drax_page_fn *page_take;
+    void *page_arg;
     bool admin, compact, backup, shared;
     strings_t public_keys, read, write, read_prefix, write_prefix, roles;
     char *password_hash; /* owned; NULL: none */

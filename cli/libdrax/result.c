@@ -7,7 +7,6 @@
 #include "cli/libdrax/result.h"
 
 #include <assert.h>
-#include <msgpack.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +22,7 @@ struct drax_result {
     msgpack_zone zone; /* has the objects within `root` */
     msgpack_object root;
     const msgpack_object *map; /* the result itself */
+    drax_result_t *next;       /* NULL, or the following page; owned */
 };
 
 static answer_kind_t answer_read(answer_t *out, const msgpack_object *answer);
@@ -101,6 +101,7 @@ answer_kind_t answer_decode(answer_t *out, zmq_msg_t *message) {
         (void) zmq_msg_close(message);
         return ANSWER_NO_MEMORY;
     }
+    result->next = NULL;
     (void) zmq_msg_init(&result->message);
     (void) zmq_msg_move(&result->message, message);
     (void) zmq_msg_close(message);
@@ -167,13 +168,11 @@ static void error_read(answer_t *out, const msgpack_object *error) {
 }
 
 void drax_result_destroy(drax_result_t **self) {
-    drax_result_t *result = *self;
-    *self = NULL;
-    if (!result)
-        return;
-    msgpack_zone_destroy(&result->zone);
-    (void) zmq_msg_close(&result->message);
-    free(result);
+    for (drax_result_t *result; (result = result_shift(self)) != NULL;) {
+        msgpack_zone_destroy(&result->zone);
+        (void) zmq_msg_close(&result->message);
+        free(result);
+    }
 }
 
 const drax_field_t *drax_result_map(const drax_result_t *self) {
@@ -182,6 +181,62 @@ const drax_field_t *drax_result_map(const drax_result_t *self) {
 
 void result_narrow(drax_result_t *self, const drax_field_t *map) {
     self->map = (const msgpack_object *) map;
+}
+
+void result_append(drax_result_t **pages, drax_result_t *page) {
+    while (*pages)
+        pages = &(*pages)->next;
+    *pages = page;
+}
+
+drax_result_t *result_shift(drax_result_t **pages) {
+    drax_result_t *first = *pages;
+    if (first) {
+        *pages = first->next;
+        first->next = NULL;
+    }
+    return first;
+}
+
+static msgpack_object *field_find(const drax_result_t *self, const char *name) {
+    return (msgpack_object *) drax_field_find(drax_result_map(self), name);
+}
+
+/* It adds no field. A NULL `value` is nil. */
+static void field_set(drax_result_t *self, const char *name, const msgpack_object *value) {
+    msgpack_object *field = field_find(self, name);
+    if (field)
+        *field = value ? *value : (msgpack_object){.type = MSGPACK_OBJECT_NIL};
+}
+
+static msgpack_object_array items_of(const drax_result_t *self, const char *name) {
+    const msgpack_object *field = field_find(self, name);
+    return field && field->type == MSGPACK_OBJECT_ARRAY ? field->via.array
+                                                        : (msgpack_object_array){};
+}
+
+bool result_join(drax_result_t *self, const char *name, bool more, result_merge_fn *merge) {
+    msgpack_object_array all = items_of(self, name);
+    if (self->next) {
+        size_t count = 0;
+        for (const drax_result_t *page = self; page; page = page->next)
+            count += items_of(page, name).size;
+        all = (msgpack_object_array){0, msgpack_zone_malloc(&self->zone, count * sizeof *all.ptr)};
+        if (!all.ptr || count > UINT32_MAX)
+            return false;
+        for (const drax_result_t *page = self; page; page = page->next) {
+            const msgpack_object_array items = items_of(page, name);
+            for (size_t i = 0; i < items.size; i++)
+                all.ptr[all.size++] = items.ptr[i];
+            field_set(self, "next", field_find(page, "next"));
+        }
+    }
+    if (merge && all.size > 0)
+        all.size = (uint32_t) merge(all.ptr, all.size);
+    field_set(self, name, &(msgpack_object){MSGPACK_OBJECT_ARRAY, .via.array = all});
+    field_set(self, "more", &(msgpack_object){MSGPACK_OBJECT_BOOLEAN, .via.boolean = more});
+    field_set(self, "view", NULL);
+    return true;
 }
 
 /* str and bin have the same layout in msgpack-c's union; both are bytes here. */

@@ -6,6 +6,7 @@
 #ifndef DRAX_CLI_RESULT_H
 #define DRAX_CLI_RESULT_H
 
+#include <msgpack.h>
 #include <stdbool.h>
 #include <zmq.h>
 
@@ -35,5 +36,17 @@ answer_kind_t answer_decode(answer_t *out, zmq_msg_t *message);
 
 /* Makes one of the result's own maps the result, such as that of an operation of a transaction. */
 void result_narrow(drax_result_t *self, const drax_field_t *map);
+
+/* A result owns the pages that follow it. These add one at the end, and remove the first or NULL. */
+void result_append(drax_result_t **pages, drax_result_t *page);
+drax_result_t *result_shift(drax_result_t **pages);
+
+/* Rearranges items, and returns how many of them stay. */
+typedef size_t result_merge_fn(msgpack_object *items, size_t count);
+
+/* Makes the first page the result of all pages. Its array `name` gets the items of all, whose bytes
+ * are not copied. It gets this `more`, the last page's `next`, and no `view`. `merge` may be NULL.
+ * Returns false if memory has run out. */
+bool result_join(drax_result_t *self, const char *name, bool more, result_merge_fn *merge);
 
 #endif

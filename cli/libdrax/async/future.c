@@ -8,6 +8,7 @@
 #include "broker/base/clock.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/options.h"
+#include "cli/libdrax/result.h"
 
 struct drax_future {
     drax_t *client;
@@ -20,6 +21,9 @@ struct drax_future {
     bool done;
     int error;
     drax_result_t *result;
+    drax_result_t *pages; /* that drax_future_wait has not given yet */
+    drax_result_t *page;  /* that it gave last */
+    bool restarted;       /* it has to say so before it gives `pages` */
     char detail[CLIENT_DETAIL_BYTES];
 };
 
@@ -67,6 +71,18 @@ static bool future_take(drax_t *client, call_t *call) {
     call_destroy(&call);
     submitted_drop(client);
     return true;
+}
+
+void future_page_take(void *future, drax_result_t *page) {
+    drax_future_t *self = future;
+    if (page) {
+        result_append(&self->pages, page);
+    } else {
+        drax_result_destroy(&self->pages);
+        self->restarted = true;
+    }
+    self->client->outcomes++;
+    client_waiters_tell(self->client, self);
 }
 
 /* ---- the backlog ---- */
@@ -163,41 +179,58 @@ void drax_future_request(drax_future_t *self, drax_request_t **request, drax_opt
     future_request(self, request, options, false);
 }
 
-int drax_future_poll(drax_future_t *self, const drax_result_t **out) {
+/* With the client's lock. */
+static int future_outcome(drax_future_t *self) {
     drax_t *client = self->client;
-    client_enter(client);
     uint64_t now_ms = clock_now_ms();
     if (self->request && now_ms >= self->deadline_ms)
         backlog_expire(self);
     else if (self->call && now_ms >= self->call->deadline_ms)
         router_call_expire(client, self->call, now_ms);
-    int outcome = self->done ? detail_set(client, self->error, self->detail) : DRAX_FUTURE_PENDING;
+    return self->done ? detail_set(client, self->error, self->detail) : DRAX_FUTURE_PENDING;
+}
+
+int drax_future_poll(drax_future_t *self, const drax_result_t **out) {
+    client_enter(self->client);
+    int outcome = future_outcome(self);
     *out = self->result;
-    client_exit(client);
+    client_exit(self->client);
     return outcome;
 }
 
-static bool future_done(const drax_t *client, const void *future) {
+static bool future_has_news(const drax_t *client, const void *future) {
+    const drax_future_t *self = future;
     (void) client;
-    return ((const drax_future_t *) future)->done;
+    return self->done || self->pages || self->restarted;
+}
+
+/* Returns false if there is neither a page to give, nor a restart. */
+static bool page_advance(drax_future_t *self) {
+    drax_result_destroy(&self->page);
+    const bool restarted = self->restarted;
+    self->restarted = false;
+    if (!restarted)
+        self->page = result_shift(&self->pages);
+    return restarted || self->page;
 }
 
 int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result, size_t capacity) {
     drax_t *client = self->client;
+    client_enter(client);
     if (wait_ms > 0) {
         uint64_t until_ms = client_deadline(wait_ms);
-        client_enter(client);
         if (self->request && self->deadline_ms < until_ms)
             until_ms = self->deadline_ms; /* no turn ends a request in the backlog */
         if (!self->done)
             client_node_serve(client);
-        (void) client_drive_until(client, future_done, self, until_ms);
-        client_exit(client);
+        (void) client_drive_until(client, future_has_news, self, until_ms);
     }
-    const drax_result_t *found;
-    int outcome = drax_future_poll(self, &found);
-    if (outcome == 0)
-        drax_field_items(drax_result_map(found), result, capacity);
+    int outcome = future_outcome(self);
+    if (outcome >= 0 && page_advance(self))
+        outcome = DRAX_FUTURE_PAGE;
+    client_exit(client);
+    if (outcome == 0 || outcome == DRAX_FUTURE_PAGE)
+        drax_field_items(drax_result_map(outcome ? self->page : self->result), result, capacity);
     return outcome;
 }
 
@@ -230,5 +263,7 @@ void drax_future_destroy(drax_future_t **self_p) {
     LIST_REMOVE(self, of_client);
     client_exit(client);
     drax_result_destroy(&self->result);
+    drax_result_destroy(&self->pages);
+    drax_result_destroy(&self->page);
     free(self);
 }

@@ -38,4 +38,7 @@ typedef struct futures {
 void future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options,
                     bool awaited);
 
+/* Keeps the pages of a future's call for drax_future_wait. Its `arg` is the future. */
+drax_page_fn future_page_take;
+
 #endif
