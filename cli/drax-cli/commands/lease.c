@@ -11,7 +11,6 @@
 #include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
-#include "cli/drax-cli/text/request_options.h"
 
 static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
@@ -197,50 +196,29 @@ static int keepalive_run(cli_t *cli) {
     return code;
 }
 
-static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {
+static int leases_ask(drax_t *drax, const drax_options_t *options, drax_result_t **out) {
     drax_request_t *request = drax_request_new("lease_list", DRAX_READ);
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    request_options_add(request, (request_option_t[]){{"from", .number = from}, {0}});
-    int error = drax_request_call(drax, request, NULL, out);
+    int error = request ? drax_request_call(drax, request, options, out) : DRAX_ERR_NO_MEMORY;
     drax_request_destroy(&request);
     return error;
 }
 
-/* Prints one page, and sets `*from` to the start of the next page, or to 0 after the last. */
-static int leases_print(cli_t *cli, rows_t *rows, uint64_t *from) {
+static int listed_print(const cli_t *cli, rows_t *rows, const drax_field_t *lease) {
     static const char *const names[] = {"lease", "ttl_ms", "granted_ms", "keys"};
-    int error = leases_ask(cli->drax, *from, cli_result(cli)), code = EXIT_OK;
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    const drax_field_t *leases = drax_field_find(drax_result_map(cli->result), "leases"),
-                       *lease = NULL;
-    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(leases); i++) {
-        lease = drax_field_at(leases, i);
-        if (cli->output == OUTPUT_JSON)
-            code = cli_field_print(lease);
-        for (size_t at = 0; cli->output != OUTPUT_JSON && at < sizeof names / sizeof *names; at++)
-            rows_field(rows, drax_field_find(lease, names[at]), "");
-    }
-    *from = lease && drax_result_more(cli->result)
-                ? drax_field_uint(drax_field_find(lease, "lease")) + 1
-                : 0;
-    return code;
+    if (cli->output == OUTPUT_JSON)
+        return cli_field_print(lease);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        rows_field(rows, drax_field_find(lease, names[i]), "");
+    return EXIT_OK;
 }
 
 static int list_run(cli_t *cli) {
     static const char *const head[] = {"LEASE", "LEFT MS", "GRANTED MS", "KEYS", NULL};
-    rows_t rows;
-    int code = EXIT_OK;
-    rows_begin(&rows, cli, head);
-    for (uint64_t from = 1; code == EXIT_OK && from;)
-        code = leases_print(cli, &rows, &from);
-    return rows_end(&rows, code);
+    return rows_list(cli, head, leases_ask, "leases", listed_print);
 }
 
-/* Prints one page of a lease's keys. */
-static void keys_print(const drax_result_t *page) {
-    const drax_field_t *keys = drax_field_find(drax_result_map(page), "attached");
+static void keys_print(const drax_result_t *result) {
+    const drax_field_t *keys = drax_field_find(drax_result_map(result), "attached");
     for (size_t i = 0, size; i < drax_field_count(keys); i++) {
         const void *key = drax_field_bytes(drax_field_at(keys, i), &size);
         format_escaped(stdout, key, size);
@@ -248,26 +226,10 @@ static void keys_print(const drax_result_t *page) {
     }
 }
 
-static int keys_run(cli_t *cli) {
-    uint64_t lease = 0;
-    int code = lease_parse(cli, &lease);
-    drax_options_with_keys_set(cli->options, true);
-    while (code == EXIT_OK) {
-        int error = drax_lease_get(cli->drax, lease, cli->options, cli_result(cli));
-        code = cli_report(cli, error, keys_print);
-        const drax_field_t *keys = drax_field_find(drax_result_map(cli->result), "attached");
-        size_t count = drax_field_count(keys), size;
-        if (!count || !drax_result_more(cli->result))
-            break;
-        const void *last = drax_field_bytes(drax_field_at(keys, count - 1), &size);
-        if (drax_options_after_set(cli->options, last, size) != 0)
-            code = cli_fail(EXIT_SYSTEM, "out of memory");
-    }
-    return code;
-}
-
 static int get_run(cli_t *cli) {
-    return cli->given[0] ? keys_run(cli) : lease_call(cli, drax_lease_get, ttl_print);
+    drax_options_with_keys_set(cli->options, cli->given[0]);
+    drax_options_all_pages_set(cli->options, cli->given[0]);
+    return lease_call(cli, drax_lease_get, cli->given[0] ? keys_print : ttl_print);
 }
 
 static int attach_run(cli_t *cli) {

@@ -1,9 +1,6 @@
 /* locks.c: the command locks, which shows who holds locks and who waits for them. */
 #include <inttypes.h>
-#include <stdlib.h>
 
-#include "broker/base/array.h"
-#include "broker/base/slice.h"
 #include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/commands/io/rows.h"
 
@@ -26,68 +23,6 @@ const command_t commands_locks[] = {
      locks_run},
     {0}};
 
-typedef struct listing {
-    drax_result_t **pages;
-    size_t page_count, page_capacity;
-    const drax_field_t **locks; /* borrowed from the pages */
-    size_t count, capacity;
-} listing_t;
-
-/* ---- reading ---- */
-
-static uint64_t token_of(const drax_field_t *lock) {
-    return drax_field_uint(drax_field_find(lock, "token"));
-}
-
-static int page_read(listing_t *self, cli_t *cli, const bound_t *start, const bound_t *end,
-                     bool *more) {
-    if (!ARRAY_RESERVE(self->pages, self->page_capacity, self->page_count + 1))
-        return cli_fail(EXIT_SYSTEM, "out of memory");
-    drax_result_t *page;
-    int error = drax_lock_list(cli->drax, start->bytes, start->size, end->bytes, end->size,
-                               cli->options, &page);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    self->pages[self->page_count++] = page;
-    const drax_field_t *locks = drax_field_find(drax_result_map(page), "locks");
-    const size_t count = drax_field_count(locks);
-    if (!ARRAY_RESERVE(self->locks, self->capacity, self->count + count))
-        return cli_fail(EXIT_SYSTEM, "out of memory");
-    for (size_t i = 0; i < count; i++)
-        self->locks[self->count++] = drax_field_at(locks, i);
-    *more = count > 0 && drax_result_more(page);
-    if (*more)
-        drax_options_from_set(cli->options, token_of(self->locks[self->count - 1]) + 1);
-    return EXIT_OK;
-}
-
-static slice_t key_of(const drax_field_t *lock) {
-    slice_t key;
-    key.data = drax_field_bytes(drax_field_find(lock, "key"), &key.size);
-    return key;
-}
-
-static int locks_compare(const void *left, const void *right) {
-    const drax_field_t *const *a = left, *const *b = right;
-    int order = slice_compare(key_of(*a), key_of(*b));
-    return order ? order : (token_of(*a) > token_of(*b)) - (token_of(*a) < token_of(*b));
-}
-
-/* Sorts by key. If a lock changed hands between two pages, only its later entry stays. */
-static void listing_sort(listing_t *self) {
-    if (self->count == 0)
-        return;
-    qsort((void *) self->locks, self->count, sizeof(const drax_field_t *), locks_compare);
-    size_t kept = 0;
-    for (size_t i = 0; i < self->count; i++)
-        if (i + 1 == self->count ||
-            slice_compare(key_of(self->locks[i]), key_of(self->locks[i + 1])) != 0)
-            self->locks[kept++] = self->locks[i];
-    self->count = kept;
-}
-
-/* ---- printing ---- */
-
 static void party_print(rows_t *rows, const drax_field_t *lock, const drax_field_t *party,
                         bool holds) {
     const drax_field_t *age = drax_field_find(party, "age_ms");
@@ -103,46 +38,43 @@ static void party_print(rows_t *rows, const drax_field_t *lock, const drax_field
     rows_field(rows, holds ? drax_field_find(lock, "token") : NULL, "-");
 }
 
-static int rows_print(const listing_t *self, const cli_t *cli) {
+/* Returns how many of its waiters are not listed. */
+static uint64_t lock_print(rows_t *rows, const drax_field_t *lock) {
+    const drax_field_t *waiters = drax_field_find(lock, "waiters");
+    party_print(rows, lock, drax_field_find(lock, "holder"), true);
+    for (size_t at = 0; at < drax_field_count(waiters); at++)
+        party_print(rows, lock, drax_field_at(waiters, at), false);
+    return drax_field_uint(drax_field_find(lock, "waiting")) - drax_field_count(waiters);
+}
+
+static int locks_print(const cli_t *cli, const drax_field_t *locks) {
     static const char *const head[] = {"KEY",     "STATE", "HOST",  "PID",
                                        "SECONDS", "USER",  "TOKEN", NULL};
     uint64_t unlisted = 0;
     rows_t rows;
+    int code = EXIT_OK;
     rows_begin(&rows, cli, head);
-    for (size_t i = 0; i < self->count; i++) {
-        const drax_field_t *lock = self->locks[i], *waiters = drax_field_find(lock, "waiters");
-        party_print(&rows, lock, drax_field_find(lock, "holder"), true);
-        for (size_t at = 0; at < drax_field_count(waiters); at++)
-            party_print(&rows, lock, drax_field_at(waiters, at), false);
-        unlisted += drax_field_uint(drax_field_find(lock, "waiting")) - drax_field_count(waiters);
+    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(locks); i++) {
+        if (cli->output == OUTPUT_JSON)
+            code = cli_field_print(drax_field_at(locks, i));
+        else
+            unlisted += lock_print(&rows, drax_field_at(locks, i));
     }
-    int code = rows_end(&rows, EXIT_OK);
+    code = rows_end(&rows, code);
     if (unlisted)
         cli_fail(EXIT_OK, "further waiters that are not listed: %" PRIu64, unlisted);
     return code;
 }
 
-static int lines_print(const listing_t *self) {
-    int code = EXIT_OK;
-    for (size_t i = 0; code == EXIT_OK && i < self->count; i++)
-        code = cli_field_print(self->locks[i]);
-    return code;
-}
-
 static int locks_run(cli_t *cli) {
     bound_t start, end;
-    listing_t self = {0};
-    int code = EXIT_OK;
+    if (!pages_prefix_range(cli->argument_count ? cli->arguments[0] : "", &start, &end))
+        return locks_print(cli, NULL); /* no key is that long */
     drax_options_stale_set(cli->options, cli->given[0]);
-    bool more = pages_prefix_range(cli->argument_count ? cli->arguments[0] : "", &start, &end);
-    while (code == EXIT_OK && more)
-        code = page_read(&self, cli, &start, &end, &more);
-    listing_sort(&self);
-    if (code == EXIT_OK)
-        code = cli->output == OUTPUT_JSON ? lines_print(&self) : rows_print(&self, cli);
-    for (size_t i = 0; i < self.page_count; i++)
-        drax_result_destroy(&self.pages[i]);
-    free((void *) self.pages);
-    free((void *) self.locks);
-    return code;
+    drax_options_all_pages_set(cli->options, true);
+    int error = drax_lock_list(cli->drax, start.bytes, start.size, end.bytes, end.size,
+                               cli->options, cli_result(cli));
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    return locks_print(cli, drax_field_find(drax_result_map(cli->result), "locks"));
 }

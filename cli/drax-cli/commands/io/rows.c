@@ -66,23 +66,15 @@ int rows_end(rows_t *self, int code) {
 
 int rows_list(cli_t *cli, const char *const *head, rows_list_fn *list, const char *field,
               rows_print_fn *print) {
+    drax_options_all_pages_set(cli->options, true);
+    int error = list(cli->drax, cli->options, cli_result(cli));
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    const drax_field_t *items = drax_field_find(drax_result_map(cli->result), field);
     rows_t rows;
     int code = EXIT_OK;
     rows_begin(&rows, cli, head);
-    for (bool more = true; code == EXIT_OK && more;) {
-        int error = list(cli->drax, cli->options, cli_result(cli));
-        code = error ? cli_call_fail(cli, error) : EXIT_OK;
-        const drax_field_t *items = drax_field_find(drax_result_map(cli->result), field),
-                           *item = NULL;
-        for (size_t i = 0; code == EXIT_OK && i < drax_field_count(items); i++) {
-            item = drax_field_at(items, i);
-            code = print(cli, &rows, item);
-        }
-        size_t size;
-        const void *last = drax_field_bytes(drax_field_find(item, "name"), &size);
-        more = last && drax_result_more(cli->result);
-        if (more && drax_options_after_set(cli->options, last, size) != 0)
-            code = cli_fail(EXIT_SYSTEM, "out of memory");
-    }
+    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(items); i++)
+        code = print(cli, &rows, drax_field_at(items, i));
     return rows_end(&rows, code);
 }

@@ -23,8 +23,7 @@ void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise);
  * `code`, or the exit code for running out of memory. */
 int rows_end(rows_t *self, int code);
 
-/* Prints all users or roles. `list` gets a page, whose array `field` has maps with a `name`.
- * Returns an exit code, as `print` does. */
+/* Prints the array `field` of all pages of `list`. Returns an exit code, as `print` does. */
 typedef int rows_list_fn(drax_t *drax, const drax_options_t *options, drax_result_t **out);
 typedef int rows_print_fn(const cli_t *cli, rows_t *rows, const drax_field_t *item);
 int rows_list(cli_t *cli, const char *const *head, rows_list_fn *list, const char *field,
