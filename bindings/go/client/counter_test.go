@@ -3,9 +3,12 @@
 package client_test
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"os"
 	"testing"
 	"time"
@@ -109,4 +112,43 @@ func TestClientListIsOneRevision(t *testing.T) {
 	close(stop)
 	check(t, <-stopped)
 	check(t, kv.DeleteTree("one"))
+}
+
+// slowPages is a connection that delays each request that continues a list.
+type slowPages struct{ net.Conn }
+
+func (c slowPages) Write(data []byte) (int, error) {
+	if bytes.Contains(data, []byte("after")) {
+		time.Sleep(400 * time.Millisecond)
+	}
+	return c.Conn.Write(data)
+}
+
+func TestClientTimeoutAppliesToEachPage(t *testing.T) {
+	const timeout, count = 1500 * time.Millisecond, 12
+	writer, link := cabled(t)
+	for i := 0; i < count; i++ {
+		check(t, writer.Put(fmt.Sprint("slow/", i), make([]byte, 600_000), nil))
+	}
+	dial := func(addr string, timeout time.Duration) (net.Conn, error) {
+		conn, err := link.dial(addr, timeout)
+		return slowPages{conn}, err
+	}
+	link.mutex.Lock()
+	kv := client.New(link.conns[0].RemoteAddr().String(), timeout, dial)
+	link.mutex.Unlock()
+	defer kv.Close()
+	endless, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	atOnce(t, 2, func(i int) error { // a call waits in C only if its context cannot end
+		pairs, err := kv.ListContext([]context.Context{context.Background(), endless}[i], "slow")
+		if err == nil && len(pairs) != count {
+			return fmt.Errorf("got %d pairs", len(pairs))
+		}
+		return err
+	})
+	limited, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_, err := kv.ListContext(limited, "slow")
+	fails(t, err, context.DeadlineExceeded)
 }

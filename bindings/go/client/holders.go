@@ -4,7 +4,6 @@ package client
 
 import (
 	"context"
-	"sort"
 	"time"
 
 	"drax/bindings/go/internal/libdrax"
@@ -30,26 +29,15 @@ type Party struct {
 // Locks returns the held locks whose keys begin with prefix, in the order of their keys. It takes
 // the option Stale.
 func (c *Client) Locks(ctx context.Context, prefix string, options ...Option) ([]LockInfo, error) {
-	byKey := map[string]LockInfo{} // a lock that changes hands between two pages is in both
-	var next uint64
-	paged := append([]Option{func(o *libdrax.Options) { o.From = next }}, options...)
-	for more := true; more; {
-		result, err := c.call(ctx, read("lock_list", prefix, PrefixEnd(prefix)), paged...)
-		if err != nil {
-			return nil, err
-		}
-		page := result.Maps("locks")
-		for _, each := range page {
-			lock := lockInfoOf(each)
-			byKey[lock.Key], next = lock, lock.Token+1
-		}
-		more = result.Bool("more") && len(page) > 0
+	options = append([]Option{allPages}, options...)
+	result, err := c.call(ctx, read("lock_list", prefix, PrefixEnd(prefix)), options...)
+	if err != nil {
+		return nil, err
 	}
-	locks := make([]LockInfo, 0, len(byKey))
-	for _, lock := range byKey {
-		locks = append(locks, lock)
+	locks := []LockInfo{}
+	for _, lock := range result.Maps("locks") {
+		locks = append(locks, lockInfoOf(lock))
 	}
-	sort.Slice(locks, func(i, j int) bool { return locks[i].Key < locks[j].Key })
 	return locks, nil
 }
 

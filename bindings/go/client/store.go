@@ -4,7 +4,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"strconv"
 
 	"drax/bindings/go/internal/libdrax"
@@ -23,6 +22,9 @@ func (c *Client) call(
 	}
 	return c.conn.Call(ctx, request)
 }
+
+// allPages makes libdrax read every page of a list.
+func allPages(o *libdrax.Options) { o.AllPages = true }
 
 func read(method string, params ...any) libdrax.Request {
 	return libdrax.Request{Method: method, Params: params}
@@ -87,16 +89,11 @@ func (c *Client) List(directory string) ([]*store.KVPair, error) {
 func (c *Client) ListContext(
 	ctx context.Context, directory string, options ...Option,
 ) ([]*store.KVPair, error) {
-	fetch := func(ctx context.Context, last string, page Option) (libdrax.Result, error) {
-		after := func(o *libdrax.Options) { o.After = last }
-		result, err := c.call(ctx, read("list", directory), page, after)
-		if last != "" && errors.Is(err, store.ErrKeyNotFound) {
-			return nil, nil // the directory was deleted after the previous page
-		}
-		return result, err
+	result, err := c.call(ctx, read("list", directory), append([]Option{allPages}, options...)...)
+	if err != nil {
+		return nil, err
 	}
-	pairs, _, err := readPages(ctx, options, fetch)
-	return pairs, err
+	return result.Pairs(), nil
 }
 
 // Range returns the keys with start <= key < end in order. An empty end means no upper bound, and
@@ -107,87 +104,16 @@ func (c *Client) ListContext(
 func (c *Client) Range(
 	ctx context.Context, start, end string, options ...Option,
 ) (pairs []*store.KVPair, revision uint64, err error) {
-	all, _ := combine(options)
-	fetch := func(ctx context.Context, last string, page Option) (libdrax.Result, error) {
-		start, end := start, end // the listing may start again
-		if last != "" && all.Reverse {
-			end = last
-		} else if last != "" {
-			start = successor(last)
-		}
-		if last != "" && start == "" && !all.Reverse {
-			return nil, nil // no key can follow
-		}
-		uncounted := func(o *libdrax.Options) { o.NoCount = true }
-		return c.call(ctx, read("range", start, end), page, uncounted)
-	}
-	pairs, revision, err = readPages(ctx, options, fetch)
-	if all.Revision != 0 && err == nil {
-		revision = all.Revision
-	}
-	return pairs, revision, err
-}
-
-// A fetcher gets the last key so far, or "", and the options for the next page.
-type fetcher func(ctx context.Context, last string, page Option) (libdrax.Result, error)
-
-// How often a listing starts again because its node has lost the view, for example in a failover.
-const restartsMax = 5
-
-func readPages(
-	ctx context.Context, options []Option, fetch fetcher,
-) ([]*store.KVPair, uint64, error) {
-	first, err := combine(options)
+	uncounted := func(o *libdrax.Options) { o.NoCount = true }
+	options = append([]Option{allPages, uncounted}, options...)
+	result, err := c.call(ctx, read("range", start, end), options...)
 	if err != nil {
 		return nil, 0, err
 	}
-	first.InView = first.Revision == 0
-	for restarts := 0; ; restarts++ {
-		pairs, revision, err := readView(ctx, first, fetch)
-		if !first.InView || !errors.Is(err, ErrCompacted) || restarts == restartsMax {
-			return pairs, revision, err
-		}
+	if all, _ := combine(options); all.Revision != 0 {
+		return result.Pairs(), all.Revision, nil
 	}
-}
-
-func readView(
-	ctx context.Context, left libdrax.Options, fetch fetcher,
-) (pairs []*store.KVPair, revision uint64, err error) {
-	pairs = []*store.KVPair{}
-	for last := ""; err == nil; last = pairs[len(pairs)-1].Key {
-		var result libdrax.Result
-		options := func(o *libdrax.Options) { *o = left }
-		if result, err = fetch(ctx, last, options); err != nil {
-			if left.View != 0 && ctx.Err() != nil {
-				left.Limit = 1 // a page that reaches its limit closes the view
-				go fetch(context.Background(), last, options)
-			}
-			break
-		}
-		if last == "" {
-			revision = result.Uint("revision")
-		}
-		page := result.Pairs()
-		pairs = append(pairs, page...)
-		if !result.Bool("more") || len(page) == 0 || uint64(len(page)) == left.Limit {
-			return pairs, revision, nil
-		}
-		left.View = result.Uint("view")
-		if left.Limit != 0 {
-			left.Limit -= uint64(len(page))
-		}
-	}
-	return nil, 0, err
-}
-
-const keyBytesMax = 4096
-
-// successor returns the smallest key that is greater than key, or "" if there is none.
-func successor(key string) string {
-	if len(key) < keyBytesMax {
-		return key + "\x00"
-	}
-	return PrefixEnd(key)
+	return result.Pairs(), result.Uint("revision"), nil
 }
 
 // PrefixEnd returns the end of the range of all keys that begin with prefix.

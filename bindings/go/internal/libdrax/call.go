@@ -39,6 +39,24 @@ var errNoRoom = Failure(C.DRAX_ERR_UNAVAILABLE, "not sent: earlier calls got no 
 // Call sends a request and waits for its outcome. It retries until the deadline of ctx, or for the
 // client's timeout if ctx has no deadline.
 func (c *Conn) Call(ctx context.Context, request Request) (Result, error) {
+	if !request.AllPages {
+		return c.send(ctx, request)
+	}
+	var whole Result
+	request.whole = NewHandle(&whole)
+	defer FreeHandle(request.whole)
+	last, err := c.send(ctx, request)
+	return whole.with(last), err
+}
+
+//export draxGoPage
+func draxGoPage(arg unsafe.Pointer, page *C.drax_result_t) {
+	whole := HandleValue(arg).(*Result)
+	*whole = whole.with(resultOf(page))
+	C.drax_result_destroy(&page)
+}
+
+func (c *Conn) send(ctx context.Context, request Request) (Result, error) {
 	if ctx.Done() == nil && len(c.slots) == 0 && c.lone.TryLock() {
 		defer c.lone.Unlock()
 		return c.callAlone(&request)
@@ -59,6 +77,9 @@ func (c *Conn) await(
 		left := time.Until(deadline)
 		if left <= 0 {
 			return C.DRAX_ERR_UNAVAILABLE
+		}
+		if options.AllPages && !ok {
+			left = 0 // the client's timeout applies to each page
 		}
 		cOptions := options.build(left)
 		if cOptions == nil {

@@ -4,7 +4,7 @@
 //  1. A client and its watches, locks and leases are used only under its mutex, and never block
 //     there. Only a lone caller waits in C, without the mutex. So a client has at most three
 //     threads in C: that caller, one that holds the mutex, and one that polls its descriptor.
-//  2. Callbacks run under that mutex too, and never block.
+//  2. Callbacks never block. They run under that mutex too, except for draxGoPage.
 package libdrax
 
 /*

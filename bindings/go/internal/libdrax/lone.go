@@ -26,7 +26,7 @@ func (c *Conn) callAlone(request *Request) (Result, error) {
 	if drax == nil {
 		return nil, ErrClosed
 	}
-	encoded, options := request.encode(), request.build(c.timeout)
+	encoded, options := request.encode(), request.build(0)
 	defer C.drax_request_destroy(&encoded)
 	defer C.drax_options_destroy(&options)
 	if encoded == nil || options == nil {

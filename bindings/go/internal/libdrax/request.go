@@ -5,6 +5,7 @@ package libdrax
 /*
 #include <drax.h>
 #include <stdlib.h>
+extern void draxGoPage(void *, drax_result_t *);
 */
 import "C"
 
@@ -40,13 +41,11 @@ type Request struct {
 
 // Options are those of drax_options_t. A zero field is not sent.
 type Options struct {
-	TTL                               time.Duration
-	Lease, Limit, Revision, From      uint64
-	Stale, KeysOnly, Reverse, NoCount bool
-	After                             string
-	Fence                             Fence
-	InView                            bool // send View, even if it is 0
-	View                              uint64
+	TTL                                         time.Duration
+	Lease, Limit, Revision                      uint64
+	Stale, KeysOnly, Reverse, NoCount, AllPages bool
+	Fence                                       Fence
+	whole                                       unsafe.Pointer // for draxGoPage, or nil
 }
 
 // encode returns nil when out of memory.
@@ -104,7 +103,7 @@ func paramAdd(request *C.drax_request_t, param any) {
 	}
 }
 
-// build returns nil when out of memory.
+// build returns nil when out of memory. A timeout of 0 is that of the client.
 func (o *Options) build(timeout time.Duration) *C.drax_options_t {
 	options := C.drax_options_new()
 	if options == nil {
@@ -122,14 +121,10 @@ func (o *Options) build(timeout time.Duration) *C.drax_options_t {
 	C.drax_options_keys_only_set(options, C.bool(o.KeysOnly))
 	C.drax_options_reverse_set(options, C.bool(o.Reverse))
 	C.drax_options_count_set(options, C.bool(!o.NoCount))
-	C.drax_options_from_set(options, C.uint64_t(o.From))
-	if o.InView {
-		C.drax_options_view_set(options, C.uint64_t(o.View))
-	}
-	after, afterSize := bytesOf([]byte(o.After))
+	C.drax_options_all_pages_set(options, C.bool(o.AllPages))
+	C.drax_options_page_set(options, (*C.drax_page_fn)(C.draxGoPage), o.whole)
 	lock, lockSize := bytesOf([]byte(o.Fence.Key))
-	if C.drax_options_after_set(options, after, afterSize) != 0 ||
-		C.drax_options_fence_set(options, lock, lockSize, C.uint64_t(o.Fence.Token)) != 0 {
+	if C.drax_options_fence_set(options, lock, lockSize, C.uint64_t(o.Fence.Token)) != 0 {
 		C.drax_options_destroy(&options)
 	}
 	return options

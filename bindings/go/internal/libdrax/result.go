@@ -89,6 +89,15 @@ func pairOf(key, value unsafe.Pointer, keySize, valueSize C.size_t, index C.uint
 	}
 }
 
+// with adds the pairs of a later page. A nil page makes the earlier ones void.
+func (r Result) with(page Result) Result {
+	if r == nil || page == nil {
+		return page
+	}
+	r["pairs"] = append(r.Pairs(), page.Pairs()...)
+	return r
+}
+
 // Uint returns an integer field.
 func (r Result) Uint(name string) uint64 {
 	value, _ := r[name].(uint64)
