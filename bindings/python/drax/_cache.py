@@ -25,7 +25,7 @@ from ._engine import Steps
 from ._handle import Handle
 from ._native import bytes_of, ffi, lib
 from ._sleep import now
-from ._store import Store, has_gap, history_pages
+from ._store import Store, history_read
 from ._values import Text, decode, directory_range, encode, milliseconds
 from .errors import Closed, Compacted, Timeout, Unavailable, Usage
 
@@ -244,12 +244,12 @@ def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
     seconds = self._timeout if timeout is None else self._engine.seconds(timeout)
     began, deadline = _uptime(), now() + seconds
     first = max(self._refresh().revision, 0) + 1
-    pages = yield from history_pages(self._store, self._directory, True, first, seconds)
-    if has_gap(pages, first):
+    history = yield from history_read(self._store, self._directory, True, first, seconds)
+    if history["first"] > first:
         self._reload()
-        revision = pages[0]["revision"]
+        revision = history["revision"]
     else:
-        revision = max((event["index"] for page in pages for event in page["events"]), default=0)
+        revision = max((event["index"] for event in history["events"]), default=0)
     if not (yield from _reach(self, revision, max(deadline - now(), 0))):
         raise Timeout("the cache did not catch up in time")
     self._synced = max(self._synced, began)

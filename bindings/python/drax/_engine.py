@@ -10,7 +10,6 @@ A fork is detected by the process id, because a server written in C does not run
 """
 
 import atexit
-import collections
 import contextlib
 import enum
 import math
@@ -32,12 +31,12 @@ T = TypeVar("T")
 
 _CLOSED = "the client is closed"
 _PENDING = 1  # DRAX_FUTURE_PENDING
+_PAGE = 2  # DRAX_FUTURE_PAGE
 _WOULD_WAIT = 1  # DRAX_WOULD_WAIT
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _START_POLL_S = 0.001, 0.1  # nor when a node has started; the first and the longest pause
 _EXPLAIN_S = 0.1  # how much later a call fails if the node hangs instead of telling its state
-_UNAWAITED_MAX = 16
 _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
@@ -87,7 +86,6 @@ class Engine:
         self.has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
         self.blocks: dict[object, Any] = {}  # the claims of open `with` blocks (_grant.py)
-        self._unawaited: collections.deque[object] = collections.deque(maxlen=_UNAWAITED_MAX)
         self.closed = False
         self._process = 0  # where libdrax's thread has been started
         self.started = 0.0  # and when
@@ -183,17 +181,23 @@ class Engine:
         kind: int,
         params: Sequence[object],
         timeout: float | None = None,
+        all_of: str | None = None,
         **options: Any,
     ) -> Steps[Result]:
-        timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
+        """With `all_of`, libdrax reads all pages of the result's array of that name."""
+        timeout_ms = None if timeout is None else milliseconds(timeout, "timeout")
         if not self._may_send():
             yield from self._send_wait()
         options["timeout_ms"] = timeout_ms
+        if all_of:
+            options["all_pages"] = True
         try:
             with Future(self, Handle(_native.FUTURE, self.client)) as future:
                 result = future.call(method, kind, params, options)
                 if result is None:
-                    result = yield from self._outcome(future, timeout_ms / 1000)
+                    result = yield from self._outcome(future, self.seconds(timeout))
+                if all_of and future.continues:
+                    result = yield from self._joined(future, result, all_of)
                 return result
         except (Timeout, Unavailable) as error:
             raise (yield from self.explained(error))
@@ -269,17 +273,24 @@ class Engine:
             yield from self.start_wait()
             self.enter()
 
-    def send(self, call: Steps[Result]) -> None:
-        """Starts a `call` whose outcome nobody needs. It is kept, because dropping cancels it."""
-        with contextlib.suppress(Error, StopIteration):
-            next(call)
-            self._unawaited.append(call)
+    def _joined(self, future: "Future", whole: Result, array: str) -> Steps[Result]:
+        """Copies a long result while libdrax reads on, and lets other tasks run in between."""
+        while future.continues:
+            yield None
+            part = future.poll(brief_wait_ms())
+            if part is None:
+                part = yield from self._outcome(future, self.timeout)
+            if whole and part:
+                whole[array] += part[array]
+            else:
+                whole = part
+        return whole
 
     def _outcome(self, future: "Future", seconds: float) -> Steps[Result]:
         yield Wait(self, future.handle.address, 0)  # subscribes, because the caller has just polled
         result = yield from self.answer(future.handle, future.poll, seconds)
-        while result is None:  # the clocks differ by rounding: libdrax is about to end the call
-            result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
+        while result is None:  # libdrax is about to end the call, or reads a long list
+            result = yield from self.answer(future.handle, future.poll, _OVERDUE_S)
         return result
 
     def explained(self, error: Error) -> Steps[Error]:
@@ -361,6 +372,7 @@ class Future:
     def __init__(self, engine: Engine, handle: Handle | None = None) -> None:
         """Give an empty `handle` for `call`, and none for `submit`."""
         self._engine, self._items = engine, _native.items_new()
+        self.continues = False  # the last result was only a part, or {} if those so far are void
         self.handle = handle or engine.open(_native.FUTURE, lib.drax_future_new)
 
     def __enter__(self) -> Self:
@@ -408,6 +420,7 @@ class Future:
     def _read(self, code: int) -> Result | None:
         if code == _PENDING:
             return None
+        self.continues = code == _PAGE
         if code:
             self._engine.check(code)
         return self.handle.call(lambda _: _native.items_value(self._items))

@@ -10,8 +10,8 @@ from . import _native
 from ._engine import Future, Steps
 from ._handle import Handle
 from ._native import ffi, lib
-from ._store import Store, page_timeouts
-from ._values import Result, encode, milliseconds, number
+from ._store import Store
+from ._values import Result, milliseconds, number
 from .errors import Closed, Error, LeaseNotFound, Usage
 
 
@@ -126,14 +126,8 @@ def remaining(self: Leasing, *, timeout: float | None = None) -> Steps[float]:
 
 def keys(self: Leasing, *, timeout: float | None = None) -> Steps[list[str]]:
     """Returns the keys that are attached to the lease. Raises LeaseNotFound if it has ended."""
-    found: list[str] = []
-    more, timeouts = True, page_timeouts(self._engine, timeout)
-    while more:
-        after = encode(found[-1]) if found else None
-        result = yield from _read(self, "lease_get", next(timeouts), with_keys=True, after=after)
-        found += result["attached"]
-        more = result["more"]
-    return found
+    result = yield from _read(self, "lease_get", timeout, with_keys=True, all_of="attached")
+    return result["attached"]
 
 
 def revoke(self: Leasing, *, timeout: float | None = None) -> Steps[None]:

@@ -2,8 +2,7 @@
 
 import contextlib
 import os
-import random
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any, SupportsIndex
 
 from . import _node, _signals
@@ -28,7 +27,6 @@ from ._values import (
     number,
     optional,
     pair_of,
-    prefix_end,
     prefix_range,
 )
 from .errors import (
@@ -44,15 +42,9 @@ from .errors import (
 )
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
-# Requests the page after a key, or the first page, with these options.
-_Page = Callable[[bytes | None, dict[str, Any]], Steps[Result]]
 
-_KEY_BYTES_MAX = 4096
-_RESTARTS_MAX = 20  # of one list
-_RESTART_PAUSE_S = 0.005
 READY_POLL_S = 0.02
 DATA_POLL_S = 0.05
-_random = random.SystemRandom()  # it differs after any fork, and leaves the program's seed alone
 
 
 class Store:
@@ -106,17 +98,6 @@ def _endpoints_text(endpoints: Endpoints) -> str | None:
     if isinstance(endpoints, os.PathLike):
         return os.path.abspath(endpoints)
     return ",".join(all_of(str, endpoints, "endpoints"))
-
-
-def page_timeouts(engine: Engine, timeout: float | None) -> Iterator[float | None]:
-    """Yields the timeout of each request of one call. A given timeout covers all of them."""
-    deadline = now() + engine.seconds(timeout)
-    yield timeout
-    while True:
-        left = None if timeout is None else deadline - now()
-        if left is not None and left <= 0:
-            raise Timeout("not all pages were read in time")
-        yield left
 
 
 def _read(
@@ -216,52 +197,15 @@ def exists(
 
 
 def _pairs(
-    self: Store, page: _Page, limit: int | None, timeout: float | None, **options: Any
+    self: Store, method: str, *keys: Text, limit: int | None = None, **options: Any
 ) -> Steps[list[Pair]]:
-    """Reads all pages from one view of a node, and starts again if the node has lost that view."""
     if limit is not None and number(limit, "limit", 0) == 0:
         return []
-    yield from self._engine.start_wait()
-    timeouts = page_timeouts(self._engine, timeout)
-    pairs: list[Pair] = []
-    view: int | None = 0
-    restarts = 0
     try:
-        while True:
-            options.update(view=view, limit=limit and limit - len(pairs), timeout=next(timeouts))
-            try:
-                result = yield from page(encode(pairs[-1].key) if pairs else None, options)
-            except KeyNotFound:  # a directory has no further keys
-                return pairs
-            except Compacted:
-                if not view or restarts == _RESTARTS_MAX:
-                    raise
-                pairs, view, restarts = [], 0, restarts + 1
-                # Lists that take each other's views must not start again together.
-                yield from self._engine.pause(_random.uniform(0, restarts * _RESTART_PAUSE_S))
-                continue
-            pairs += result["pairs"]
-            if not result["more"] or len(pairs) == limit:
-                return pairs
-            view = result.get("view")  # None with `revision`, or if the node can open no view
-    except BaseException:
-        if view:  # a page that ends at its limit frees the view
-            self._engine.send(page(None, options | {"view": view, "limit": 1, "timeout": None}))
-        raise
-
-
-def _entries(
-    self: Store,
-    directory: Text,
-    after: Text,
-    limit: int | None,
-    timeout: float | None,
-    **flags: bool,
-) -> Steps[list[Pair]]:
-    def page(last: bytes | None, options: dict[str, Any]) -> Steps[Result]:
-        return _read(self, "list", directory, after=last or encode(after), **options)
-
-    return _pairs(self, page, limit, timeout, **{name: bool(on) for name, on in flags.items()})
+        result = yield from _read(self, method, *keys, all_of="pairs", limit=limit, **options)
+    except KeyNotFound:  # an empty directory
+        return []
+    return result["pairs"]
 
 
 def listing(
@@ -276,16 +220,17 @@ def listing(
     timeout: float | None = None,
 ) -> Steps[list[Pair]]:
     """Returns all keys under a directory, in order, as they were at one revision."""
-    flags = {"keys_only": keys_only, "stale": stale, "full": full}
-    return _entries(self, directory, after, limit, timeout, **flags)
+    flags = {"keys_only": bool(keys_only), "stale": bool(stale), "full": bool(full)}
+    first = encode(after)
+    return _pairs(self, "list", directory, after=first, limit=limit, timeout=timeout, **flags)
 
 
 def children(
     self: Store, directory: Text = "", *, stale: bool = False, timeout: float | None = None
 ) -> Steps[list[str]]:
     """Returns the keys directly in a directory, and its subdirectories, which end in a slash."""
-    flags = {"keys_only": True, "shallow": True, "stale": stale}
-    entries = yield from _entries(self, directory, "", None, timeout, **flags)
+    options: dict[str, Any] = {"keys_only": True, "shallow": True, "stale": bool(stale)}
+    entries = yield from _pairs(self, "list", directory, timeout=timeout, **options)
     return [entry.key for entry in entries]
 
 
@@ -306,19 +251,10 @@ def get_range(
 
     All are from one revision, which is `revision` if that is given.
     """
-
-    def page(last: bytes | None, options: dict[str, Any]) -> Steps[Result]:
-        if last is None:
-            return _read(self, "range", start, end, **options)
-        if reverse:
-            return _read(self, "range", start, last, **options)
-        following = last + b"\0" if len(last) < _KEY_BYTES_MAX else prefix_end(last)
-        return _read(self, "range", following, end, **options)
-
     flags = {"reverse": reverse, "keys_only": keys_only, "stale": stale, "full": full}
     options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
     options.update(count=False, revision=optional(revision, "revision"))
-    return _pairs(self, page, limit, timeout, **options)
+    return _pairs(self, "range", start, end, limit=limit, timeout=timeout, **options)
 
 
 def get_prefix(
@@ -526,24 +462,12 @@ def is_tree(name: bytes, tree: bool | None) -> bool:
     return name[-1:] in (b"", b"/") if tree is None else tree
 
 
-def history_pages(
+def history_read(
     self: Store, name: bytes, tree: bool, since: int | None, timeout: float | None
-) -> Steps[list[Result]]:
-    """Returns the pages of the history, up to the revision at which the first one was read."""
-    pages: list[Result] = []
-    yield from self._engine.start_wait()
-    timeouts = page_timeouts(self._engine, timeout)
+) -> Steps[Result]:
+    """The result has every change from `since` on, or from its "first" if that is later."""
     method = "history_tree" if tree else "history"
-    while not pages or pages[-1]["next"] <= pages[0]["revision"]:
-        options = {"from": pages[-1]["next"] if pages else since}
-        pages.append((yield from _read(self, method, name, timeout=next(timeouts), **options)))
-    return pages
-
-
-def has_gap(pages: list[Result], since: int) -> bool:
-    """Whether any page of a history starts later than it was asked to."""
-    starts = [since] + [page["next"] for page in pages]
-    return any(page["first"] > start for page, start in zip(pages, starts))
+    return _read(self, method, name, all_of="events", timeout=timeout, **{"from": since})
 
 
 def history(
@@ -559,10 +483,10 @@ def history(
     Raises Compacted if changes from `since` on are no longer retained.
     """
     name, first = encode(key), optional(since, "since")
-    pages = yield from history_pages(self, name, is_tree(name, tree), first, timeout)
-    if has_gap(pages, first or pages[0]["first"]):
-        raise Compacted(f"the history starts at revision {pages[-1]['first']}")
-    events = [event for page in pages for event in page["events"]]
+    result = yield from history_read(self, name, is_tree(name, tree), first, timeout)
+    if first and result["first"] > first:
+        raise Compacted(f"the history starts at revision {result['first']}")
+    events = result["events"]
     following = [event["index"] for event in events[1:]] + [0]
     return [
         change_of(event["type"], event, event["index"] != index)
@@ -574,17 +498,9 @@ def locks(
     self: Store, prefix: Text = "", *, stale: bool = False, timeout: float | None = None
 ) -> Steps[list[LockInfo]]:
     """Returns the held locks whose keys start with `prefix`, in the order of their keys."""
-    start, end = prefix_range(prefix)
-    found: dict[bytes, LockInfo] = {}  # a lock that is handed over between two pages is in both
-    options: dict[str, Any] = {"stale": bool(stale)}
-    yield from self._engine.start_wait()
-    for left in page_timeouts(self._engine, timeout):
-        page = yield from _read(self, "lock_list", start, end, timeout=left, **options)
-        found.update((encode(lock["key"]), lock_of(lock)) for lock in page["locks"])
-        if not page["more"]:
-            break
-        options["from"] = page["locks"][-1]["token"] + 1
-    return [found[key] for key in sorted(found)]
+    options = {"all_of": "locks", "stale": bool(stale)}
+    result = yield from _read(self, "lock_list", *prefix_range(prefix), timeout=timeout, **options)
+    return [lock_of(lock) for lock in result["locks"]]
 
 
 def compact(self: Store, revision: int, *, timeout: float | None = None) -> Steps[None]:

@@ -57,15 +57,15 @@ class Caches(SharedCase):
 
     def test_the_age_counts_from_the_beginning_of_a_sync(self) -> None:
         def slow(*arguments: Any) -> Any:
-            pages = yield from history_pages(*arguments)
+            history = yield from history_read(*arguments)
             time.sleep(BOUND_S)
-            syncs.append(pages)
-            return pages
+            syncs.append(history)
+            return history
 
         syncs: list[object] = []
-        history_pages = drax._store.history_pages
+        history_read = drax._store.history_read
         cache = self.enterContext(self.open().cache("flags/", max_stale=BOUND_S))
-        with mock.patch.object(_cache, "history_pages", slow):
+        with mock.patch.object(_cache, "history_read", slow):
             self.assertEqual((cache.get("flags/a"), cache.get("flags/a")), (None, None))
         self.assertEqual(len(syncs), 2)
 
