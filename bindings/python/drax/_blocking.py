@@ -9,6 +9,7 @@ from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
 from ._engine import Direct, Steps
+from ._native import lib, result_value
 from ._node import Path
 from ._sleep import yield_to_greenlets
 from ._steps import block
@@ -220,11 +221,15 @@ class Client(_store.Store):
         timeout: float | None = None,
     ) -> bytes | None:
         # As _store.get, whose generator would take as long as a direct get itself.
-        found = _store.value_at_once(self, key, stale, revision, timeout)
+        engine, attempt = self._engine, lib.drax_get_try_copy
+        found: bytes | Direct | None = Direct.WOULD_WAIT
+        if revision is None:
+            found = engine.get_direct(attempt, key, stale, timeout, result_value)
         if found is Direct.WOULD_WAIT:
-            return block(_store.value_awaited(self, key, default, stale, revision, timeout))
-        yield_to_greenlets()
-        return default if found is Direct.ABSENT else found
+            found = block(engine.get(key, stale, revision, timeout))
+        else:
+            yield_to_greenlets()
+        return default if found is None else found
 
     pair = _method(_store.pair)
     exists = _method(_store.exists)

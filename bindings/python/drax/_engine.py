@@ -24,7 +24,7 @@ from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
 from ._sleep import brief_wait_ms, now
-from ._values import Result, Text, encode, keys_needed, milliseconds, names_text
+from ._values import Result, Text, encode, keys_needed, milliseconds, names_text, optional
 from .errors import Closed, Error, Full, Interrupted, KeyNotFound, Timeout, Unavailable, Usage
 
 T = TypeVar("T")
@@ -32,7 +32,6 @@ T = TypeVar("T")
 _CLOSED = "the client is closed"
 _PENDING = 1  # DRAX_FUTURE_PENDING
 _PAGE = 2  # DRAX_FUTURE_PAGE
-_WOULD_WAIT = 1  # DRAX_WOULD_WAIT
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _START_POLL_S = 0.001, 0.1  # nor when a node has started; the first and the longest pause
@@ -44,7 +43,6 @@ class Direct(enum.Enum):
     """Why a direct get has no result."""
 
     WOULD_WAIT = enum.auto()
-    ABSENT = enum.auto()
 
 
 class Subject(Protocol):
@@ -83,7 +81,7 @@ class Engine:
         if discovery is not None:
             self.client.call(lib.drax_discovery_set, bool(discovery))
         self.timeout, self._timeout_ms = timeout_ms / 1000, timeout_ms
-        self.has_direct_gets = isinstance(target, EmbeddedNode)
+        self._has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
         self.blocks: dict[object, Any] = {}  # the claims of open `with` blocks (_grant.py)
         self.closed = False
@@ -206,16 +204,15 @@ class Engine:
             raise
 
     def get(
-        self, key: bytes, stale: bool, revision: int | None, timeout: float | None
+        self, key: Text, stale: bool, revision: int | None, timeout: float | None
     ) -> Steps[bytes | None]:
         """Returns the value, or None if the key is missing. This is faster than `call`, because it
         builds no items and no result if the value arrives within the brief wait."""
-        room = _native.new(_native.VALUE)
-        options = ("stale", stale), ("revision", revision)
+        name, room = encode(key), _native.new(_native.VALUE)
+        options = ("stale", bool(stale)), ("revision", optional(revision, "revision"))
+        params, out = (name, len(name)), (room, _native.VALUE_BYTES)
         try:
-            found = yield from self._brief(
-                lib.drax_future_get, (key, len(key)), options, (room, _native.VALUE_BYTES), timeout
-            )
+            found = yield from self._brief(lib.drax_future_get, params, options, out, timeout)
         except KeyNotFound:
             return None
         if isinstance(found, int):
@@ -306,49 +303,37 @@ class Engine:
                     error.args = (f"{error}; {obstacle}",)
         return error
 
-    def value_direct(self, key: bytes, stale: bool) -> bytes | Direct:
-        """As `get_direct` for a value, mostly in one call. The caller must let other tasks run."""
-        self.enter()
-        room, out = _native.new(_native.VALUE), _native.new(_native.RESULT_POINTER)
-        options = _native.STALE if stale else ffi.NULL
-        try:
-            size = self.client.call(
-                lib.drax_get_try_copy, key, len(key), options, room, _native.VALUE_BYTES, out
-            )
-            if size >= 0:
-                return _native.unpack(room, size)
-            if out[0]:
-                return _native.result_value(out[0])
-        finally:
-            if out[0]:
-                lib.drax_result_destroy(out)
-        if size == KeyNotFound.code:
-            return Direct.ABSENT
-        if size != Full.code:
-            self.check(size)
-        return Direct.WOULD_WAIT
-
     def get_direct(
         self, attempt: Any, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
-    ) -> Steps[T | Direct]:
-        """Returns `read` of the result of the drax_..._try function `attempt`, if there is one."""
+    ) -> T | Direct | None:
+        """Returns `read` of the result of the drax_..._try function `attempt`, or None if the key
+        is missing. The caller must then let other tasks run, or a loop of gets would starve them,
+        and could not be cancelled."""
+        if not self._has_direct_gets:
+            return Direct.WOULD_WAIT
+        if timeout is not None:
+            self.seconds(timeout)  # an invalid timeout raises on either path
         name, options = encode(key), _native.STALE if stale else ffi.NULL
-        self.seconds(timeout)  # an invalid timeout raises on either path
         self.enter()
-        out = ffi.new(_native.RESULT_POINTER)
+        out, call = _native.new(_native.RESULT_POINTER), self.client.call
         try:
-            code = self.client.call(attempt, name, len(name), options, out)
-            if code == _WOULD_WAIT:
-                return Direct.WOULD_WAIT
-            found: T | Direct = Direct.ABSENT  # raising would take longer than the get
-            if code != KeyNotFound.code:
-                self.check(code)
-                found = read(out[0])
+            if attempt is lib.drax_get_try_copy:  # a small value then takes only this one call
+                room = _native.new(_native.VALUE)
+                code = call(attempt, name, len(name), options, room, _native.VALUE_BYTES, out)
+                if code >= 0:
+                    return _native.unpack(room, code)
+            else:
+                code = call(attempt, name, len(name), options, out)
+            if out[0]:
+                return read(out[0])
         finally:
             if out[0]:
                 lib.drax_result_destroy(out)
-        yield None  # or a loop of gets would starve the other tasks, and could not be cancelled
-        return found
+        if code == KeyNotFound.code:
+            return None  # raising would take longer than the get
+        if code != Full.code:
+            self.check(code)
+        return Direct.WOULD_WAIT
 
     def close(self) -> None:
         """Ends all operations. Waits up to 2 s for the release of the locks."""

@@ -8,7 +8,7 @@ from typing import Any, SupportsIndex
 from . import _node, _signals
 from . import txn as parts
 from ._engine import Direct, Engine, Steps, Wait
-from ._native import lib, result_pair
+from ._native import lib, result_pair, result_value
 from ._sleep import now
 from ._steps import block
 from ._values import (
@@ -133,34 +133,14 @@ def get(
 
     `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
     """
-    found = value_at_once(self, key, stale, revision, timeout)
+    found: bytes | Direct | None = Direct.WOULD_WAIT
+    if revision is None:
+        found = self._engine.get_direct(lib.drax_get_try_copy, key, stale, timeout, result_value)
     if found is Direct.WOULD_WAIT:
-        return (yield from value_awaited(self, key, default, stale, revision, timeout))
-    yield None  # or a loop of gets would starve the other tasks, and could not be cancelled
-    return default if found is Direct.ABSENT else found
-
-
-def value_at_once(
-    self: Store, key: Text, stale: bool, revision: int | None, timeout: float | None
-) -> bytes | Direct:
-    if not self._engine.has_direct_gets or revision is not None:
-        return Direct.WOULD_WAIT
-    if timeout is not None:
-        self._engine.seconds(timeout)  # an invalid timeout raises on either path
-    return self._engine.value_direct(encode(key), stale)
-
-
-def value_awaited(
-    self: Store,
-    key: Text,
-    default: bytes | None,
-    stale: bool,
-    revision: int | None,
-    timeout: float | None,
-) -> Steps[bytes | None]:
-    at = optional(revision, "revision")
-    value = yield from self._engine.get(encode(key), bool(stale), at, timeout)
-    return default if value is None else value
+        found = yield from self._engine.get(key, stale, revision, timeout)
+    else:
+        yield None
+    return default if found is None else found
 
 
 def pair(
@@ -173,12 +153,12 @@ def pair(
     timeout: float | None = None,
 ) -> Steps[Pair]:
     """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
-    if self._engine.has_direct_gets and revision is None and not full:
-        attempt = lib.drax_get_try
-        found = yield from self._engine.get_direct(attempt, key, stale, timeout, result_pair)
-        if found is Direct.ABSENT:
-            raise KeyNotFound(f"there is no such key: {names_text([encode(key)])}")
+    if revision is None and not full:
+        found = self._engine.get_direct(lib.drax_get_try, key, stale, timeout, result_pair)
         if found is not Direct.WOULD_WAIT:
+            yield None
+            if found is None:
+                raise KeyNotFound(f"there is no such key: {names_text([encode(key)])}")
             return found
     options = {"stale": bool(stale), "full": bool(full), "revision": optional(revision, "revision")}
     return pair_of((yield from _read(self, "get", key, timeout=timeout, **options)))
@@ -188,11 +168,11 @@ def exists(
     self: Store, key: Text, *, stale: bool = False, timeout: float | None = None
 ) -> Steps[bool]:
     """Whether there is such a key."""
-    if self._engine.has_direct_gets:
-        read = lib.drax_result_exists
-        found = yield from self._engine.get_direct(lib.drax_exists_try, key, stale, timeout, read)
-        if isinstance(found, bool):
-            return found
+    read = lib.drax_result_exists
+    found = self._engine.get_direct(lib.drax_exists_try, key, stale, timeout, read)
+    if isinstance(found, bool):
+        yield None
+        return found
     return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
 
 
