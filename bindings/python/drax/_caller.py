@@ -29,9 +29,11 @@ class Caller:
 
     def finished(self) -> bool:
         runner: Any = self.runner()
-        if hasattr(runner, "done"):  # a task
-            return runner.done()
-        return runner is None or getattr(runner, "dead", False)
+        if runner is None or self.is_thread:
+            return runner is None
+        greenlets = sys.modules.get("greenlet")
+        is_greenlet = greenlets and isinstance(runner, greenlets.greenlet)
+        return runner.dead if is_greenlet else runner.done()
 
 
 Lineage = tuple[Caller, ...]  # a caller, its parent, and so on
