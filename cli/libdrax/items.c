@@ -122,10 +122,8 @@ int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
     return drax_future_wait(*out, wait_ms, result, capacity);
 }
 
-/* `outcome` is that of drax_future_call. */
-static int result_of(int outcome, drax_future_t *future, const drax_result_t **out) {
-    if (outcome == 0)
-        outcome = drax_future_poll(future, out);
+/* For an outcome of drax_future_call other than 0. */
+static int error_of(int outcome) {
     return outcome == DRAX_FUTURE_PENDING ? DRAX_ERR_FULL : outcome;
 }
 
@@ -144,9 +142,7 @@ int drax_future_get(drax_t *self, const char *key, size_t key_size, const drax_i
     const drax_item_t params[] = {{.kind = DRAX_FIELD_ARRAY, .number = 1},
                                   {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key}};
     int outcome = drax_future_call(self, "get", DRAX_READ, params, options, wait_ms, out, NULL, 0);
-    const drax_result_t *result;
-    outcome = result_of(outcome, *out, &result);
-    return outcome ? outcome : value_copy(result, value, capacity);
+    return outcome ? error_of(outcome) : value_copy(future_result(*out), value, capacity);
 }
 
 int64_t drax_future_put(drax_t *self, const char *key, size_t key_size, const char *value,
@@ -156,9 +152,7 @@ int64_t drax_future_put(drax_t *self, const char *key, size_t key_size, const ch
                                   {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key},
                                   {.kind = DRAX_FIELD_BYTES, .number = value_size, .bytes = value}};
     int outcome = drax_future_call(self, "put", DRAX_WRITE, params, options, wait_ms, out, NULL, 0);
-    const drax_result_t *result;
-    outcome = result_of(outcome, *out, &result);
-    return outcome ? outcome : (int64_t) drax_result_index(result);
+    return outcome ? error_of(outcome) : (int64_t) drax_result_index(future_result(*out));
 }
 
 int drax_get_try_copy(drax_t *self, const char *key, size_t key_size, const drax_options_t *options,

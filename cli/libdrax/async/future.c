@@ -198,6 +198,10 @@ int drax_future_poll(drax_future_t *self, const drax_result_t **out) {
     return outcome;
 }
 
+const drax_result_t *future_result(const drax_future_t *self) {
+    return self->result;
+}
+
 static bool future_has_news(const drax_t *client, const void *future) {
     const drax_future_t *self = future;
     (void) client;

@@ -38,6 +38,9 @@ typedef struct futures {
 void future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options,
                     bool awaited);
 
+/* Of a future that has reported success, so it needs no lock. */
+const drax_result_t *future_result(const drax_future_t *self);
+
 /* Keeps the pages of a future's call for drax_future_wait. Its `arg` is the future. */
 drax_page_fn future_page_take;
 
