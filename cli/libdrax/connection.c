@@ -89,14 +89,13 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
 int connection_line_open(connection_t *self, const embedded_hooks_t *hooks, void *node,
                          int wake_fd) {
     self->hooks = hooks;
-    self->hooks_node = node;
     self->line = hooks->open(node, wake_fd);
     return self->line ? 0 : DRAX_ENOMEM;
 }
 
-void connection_flush(connection_t *self) {
+void connection_flush(connection_t *self, void *node) {
     if (self->line_used)
-        self->hooks->flush(self->hooks_node, 0, EFFORT_NONE);
+        self->hooks->flush(node, 0, EFFORT_NONE);
     self->line_used = false;
 }
 

@@ -63,7 +63,6 @@ typedef struct connection {
      * node's end. */
     line_t *line;
     const embedded_hooks_t *hooks;
-    void *hooks_node;
     bool line_used; /* since it was flushed */
     /* NULL, or what is to tell the number of a host name. One that has not ended when the
      * connection is given up stays for the next attempt. */
@@ -109,7 +108,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
 /* For an open connection to a node in this process; see embedded_hooks_t. DRAX_ENOMEM. */
 int connection_line_open(connection_t *self, const embedded_hooks_t *hooks, void *node, int wake_fd);
 /* Makes that node look at what was sent. It does nothing for other connections. */
-void connection_flush(connection_t *self);
+void connection_flush(connection_t *self, void *node);
 
 /* To IDLE, not to be opened again before a pause that grows with each failure in a row. */
 void connection_fail(connection_t *self, uint64_t now_ms);

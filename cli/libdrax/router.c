@@ -75,7 +75,7 @@ uint64_t router_turn(drax_t *self, uint64_t until_ms, bool look) {
     discovery_turn(self, now_ms);
     router_send(self, now_ms);
     watches_send(self);
-    connection_flush(&self->connections[0]);
+    connection_flush(&self->connections[0], self->released_hint);
     if (self->outcomes != outcomes || network_readable(self))
         return 0;
     uint64_t next_ms = schedule_next_ms(self, now_ms);
