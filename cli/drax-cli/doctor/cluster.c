@@ -105,24 +105,26 @@ static json_t *rescue_commands(const json_t *status) {
     return commands;
 }
 
+#define RESCUE_WARNING(nodes)                                                                      \
+    "do this only if the data of the other " nodes " is permanently lost. Of the " nodes           \
+    " that respond, this one has the newest log. "
+
 /* An instance can lose its data directory when it stops, so it is saved while it runs. */
 static void fleet_rescue_add(doctor_t *self, const json_t *member) {
     doctor_find(self, "rescue", member,
-                "do this only if the data of the other instances is permanently lost. Of the "
-                "instances that respond, this one has the newest log. Do not stop or delete it "
-                "yet. Run drax-cli snapshot save FILE --home DATA_DIR there, and copy the file to "
-                "a safe place. Then restore the fleet from that file (see FLEETS.md)");
+                "%sDo not stop or delete it yet. Run drax-cli snapshot save FILE --home DATA_DIR "
+                "there, and copy the file to a safe place. Then restore the fleet from that file "
+                "(see FLEETS.md)",
+                RESCUE_WARNING("instances"));
 }
 
 static void rescue_add(doctor_t *self, const json_t *member) {
     json_t *finding =
         doctor_find(self, "rescue", member,
-                    "do this only if the data of the other nodes is permanently lost. Of the nodes "
-                    "that respond, this one has the newest log. Stop all nodes and run the "
-                    "following commands on this node, as root or as the node's user. Then start it "
-                    "as before. On the other nodes, run draxd set-aside --home DATA_DIR and start "
-                    "them with %s",
-                    doctor_join_flags(self));
+                    "%sStop all nodes and run the following commands on this node, as root or as "
+                    "the node's user. Then start it as before. On the other nodes, run draxd "
+                    "set-aside --home DATA_DIR and start them with %s",
+                    RESCUE_WARNING("nodes"), doctor_join_flags(self));
     if (json_object_set_new(finding, "commands", rescue_commands(json_at(member, "status"))))
         self->incomplete = true;
 }
