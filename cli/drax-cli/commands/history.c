@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "cli/drax-cli/commands/io/rows.h"
+#include "cli/drax-cli/text/json.h"
 
 enum { TREE, FROM };
 
@@ -49,6 +50,15 @@ const command_t commands_history[] = {
      raise_run},
     {0}};
 
+typedef struct history {
+    cli_t *cli;
+    rows_t rows;
+    /* Revisions: the oldest retained, the next to request, and the store's at the first
+     * response. */
+    uint64_t first, next, last;
+    size_t count;
+} history_t;
+
 static uint64_t number_of(const drax_field_t *map, const char *name) {
     return drax_field_uint(drax_field_find(map, name));
 }
@@ -67,37 +77,52 @@ static void change_print(rows_t *rows, const drax_field_t *change) {
     rows_field(rows, drax_field_find(change, "value"), "");
 }
 
-static int changes_print(const cli_t *cli, const drax_field_t *changes) {
-    static const char *const head[] = {"TIME", "USER", "TYPE", "INDEX", "KEY", "VALUE", NULL};
-    rows_t rows;
-    int code = EXIT_OK;
-    rows_begin(&rows, cli, head);
-    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(changes); i++) {
-        if (cli->output == OUTPUT_JSON)
-            code = cli_field_print(drax_field_at(changes, i));
-        else
-            change_print(&rows, drax_field_at(changes, i));
+static int page_print(history_t *self, const drax_field_t *page) {
+    const drax_field_t *changes = drax_field_find(page, "events");
+    if (self->count && number_of(page, "first") > self->next)
+        return cli_fail(EXIT_NOT,
+                        "COMPACTED: the history was compacted faster than it could be read");
+    self->first = number_of(page, "first");
+    self->next = number_of(page, "next");
+    self->last = self->last ? self->last : number_of(page, "revision");
+    for (size_t i = 0; i < drax_field_count(changes); i++, self->count++) {
+        const drax_field_t *change = drax_field_at(changes, i);
+        if (self->cli->output != OUTPUT_JSON)
+            change_print(&self->rows, change);
+        else if (!json_line_print(stdout, json_from_field(change)))
+            return cli_fail(EXIT_SYSTEM, "out of memory");
     }
-    return rows_end(&rows, code);
+    return EXIT_OK;
+}
+
+static int page_ask(history_t *self) {
+    cli_t *cli = self->cli;
+    size_t size;
+    const char *key = cli_argument(cli, 0, &size);
+    drax_options_from_set(cli->options, self->next);
+    int error = (cli->given[TREE] ? drax_history_tree : drax_history)(
+        cli->drax, key, size, cli->options, cli_result(cli));
+    return error ? cli_call_fail(cli, error) : page_print(self, drax_result_map(cli->result));
+}
+
+static int no_changes_fail(const history_t *self) {
+    const char *advice = self->cli->given[TREE] ? "" : "; use --tree for all keys in a directory";
+    return cli_fail(EXIT_NOT,
+                    "no changes were found; the retained history starts at revision %" PRIu64 "%s",
+                    self->first, advice);
 }
 
 static int history_run(cli_t *cli) {
-    size_t size;
-    const char *key = cli_argument(cli, 0, &size);
-    drax_options_from_set(cli->options, cli->number[FROM]);
-    drax_options_all_pages_set(cli->options, true);
-    int error = (cli->given[TREE] ? drax_history_tree : drax_history)(
-        cli->drax, key, size, cli->options, cli_result(cli));
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    const drax_field_t *history = drax_result_map(cli->result);
-    const drax_field_t *changes = drax_field_find(history, "events");
-    if (drax_field_count(changes) > 0)
-        return changes_print(cli, changes);
-    const char *advice = cli->given[TREE] ? "" : "; use --tree for all keys in a directory";
-    return cli_fail(EXIT_NOT,
-                    "no changes were found; the retained history starts at revision %" PRIu64 "%s",
-                    number_of(history, "first"), advice);
+    static const char *const head[] = {"TIME", "USER", "TYPE", "INDEX", "KEY", "VALUE", NULL};
+    history_t self = {.cli = cli, .next = cli->number[FROM]};
+    rows_begin(&self.rows, cli, head);
+    int code;
+    do
+        code = page_ask(&self);
+    while (code == EXIT_OK && self.next && self.next <= self.last);
+    if (code == EXIT_OK && !self.count)
+        code = no_changes_fail(&self);
+    return rows_end(&self.rows, code);
 }
 
 typedef int revision_call_fn(drax_t *drax, uint64_t revision, const drax_options_t *options,
