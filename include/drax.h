@@ -253,8 +253,9 @@ DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_
 DRAX_API void drax_options_all_pages_set(drax_options_t *self, bool all_pages);
 
 /* With all_pages, gives each page but the last to `take`, so that a long list need not be in memory
- * at once. The last page is the call's result. `take` must destroy the page. A NULL page says that
- * the earlier pages are void. `take` runs as a drax_route_fn does. Locks are always joined. */
+ * at once. The last page is the call's result, so read `count` and `revision` from the first. `take`
+ * must destroy the page. A NULL page says that the earlier pages are void. `take` runs as a
+ * drax_route_fn does. Locks are always joined. */
 typedef void drax_page_fn(void *arg, drax_result_t *page);
 DRAX_API void drax_options_page_set(drax_options_t *self, drax_page_fn *take, void *arg);
 
@@ -1272,7 +1273,8 @@ DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t
  * `options` is as for drax_options_items_set. Destroy *out whatever the outcome. It is NULL if the
  * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY. With all_pages, this
  * and drax_future_wait return DRAX_FUTURE_PAGE for whatever a drax_page_fn would get. They write
- * that page, or nil, to `result`, and it is valid until the next wait. */
+ * that page, or nil, to `result`, and it is valid until the next wait. drax_future_poll only
+ * reports that code, and leaves the page to drax_future_wait. */
 DRAX_API int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
                               const drax_item_t *params, const drax_item_t *options,
                               uint64_t wait_ms, drax_future_t **out, drax_item_t *result,

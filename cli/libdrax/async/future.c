@@ -193,7 +193,9 @@ static int future_outcome(drax_future_t *self) {
 int drax_future_poll(drax_future_t *self, const drax_result_t **out) {
     client_enter(self->client);
     int outcome = future_outcome(self);
-    *out = self->result;
+    if (outcome >= 0 && (self->pages || self->restarted))
+        outcome = DRAX_FUTURE_PAGE; /* the result alone would look like the whole list */
+    *out = outcome ? NULL : self->result;
     client_exit(self->client);
     return outcome;
 }

@@ -71,6 +71,11 @@ uint64_t encoded_number(slice_t value) {
     return item.type == ITEM_UINT ? item.number : 0;
 }
 
+bool encoded_is_true(slice_t value) {
+    const item_t item = item_take(&value);
+    return item.type == ITEM_BOOL && item.number;
+}
+
 bool encoded_is(slice_t value, const char *text) {
     return slice_compare(encoded_bytes(value), slice_of_text(text)) == 0;
 }

@@ -32,6 +32,7 @@ slice_t encoded_option(const encoded_t *self, const char *name);
 /* The content of a string or of bytes, and of an unsigned integer. Empty or 0 for other values. */
 slice_t encoded_bytes(slice_t value);
 uint64_t encoded_number(slice_t value);
+bool encoded_is_true(slice_t value);
 bool encoded_is(slice_t value, const char *text);
 
 #endif

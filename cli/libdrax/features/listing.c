@@ -84,7 +84,7 @@ static bool is_replaced(slice_t name, cursor_t cursor) {
 static void params_pack(buffer_t *out, const listing_t *self, const encoded_t *original,
                         uint64_t limit) {
     const cursor_t cursor = self->last ? self->paging->cursor : CURSOR_NONE;
-    const bool reverse = encoded_option(original, "reverse").size > 0;
+    const bool reverse = encoded_is_true(encoded_option(original, "reverse"));
     const slice_t key = bytes_of(position_of(self));
     for (size_t i = 0; i < original->param_count; i++) {
         if (cursor == CURSOR_BOUND && i == 0 && !reverse)
@@ -231,15 +231,15 @@ static bool page_answered(drax_t *client, call_t *call) {
     const listing_t *self = &call->listing;
     if (call->error != 0)
         return page_failed(client, call);
+    const uint64_t from = number_of(self->last, "next");
     page_keep(client, call);
-    if (self->paging->cursor == CURSOR_NEXT) { /* its pages may be empty */
-        const bool more = number_of(self->last, "next") <= self->revision;
-        return more ? page_ask(call) : pages_join(call, false);
-    }
-    const bool more = drax_result_more(self->last);
+    const bool by_revision = self->paging->cursor == CURSOR_NEXT; /* its pages may be empty */
+    const uint64_t next = number_of(self->last, "next");
+    const bool more = by_revision ? next <= self->revision : drax_result_more(self->last);
     if (!more || (self->limit != 0 && self->count >= self->limit))
         return pages_join(call, more);
-    if (position_of(self) && bytes_of(position_of(self)).size <= LIMIT_KEY_BYTES)
+    if (by_revision ? next > from
+                    : position_of(self) && bytes_of(position_of(self)).size <= LIMIT_KEY_BYTES)
         return page_ask(call);
     call_overrule(call, DRAX_ERR_PROTOCOL, "a page does not say where the next one begins");
     return false;

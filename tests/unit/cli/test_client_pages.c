@@ -17,7 +17,8 @@ static struct {
     bool silent;          /* that page never comes */
     bool viewless, empty; /* the node opens no view; its pages have no pairs */
     unsigned page_ms;     /* how long a page takes */
-    atomic_uint views, closed;
+    bool stuck;           /* the pages of a history do not advance */
+    atomic_uint views, closed, pages;
     atomic_bool stalled;
     drax_t *interrupted; /* NULL, or whom to interrupt when it is stalled */
 } node;
@@ -28,7 +29,12 @@ static gateway_action_t refuse(const request_t *request, buffer_t *out, const ch
 }
 
 static gateway_action_t list_answer(const request_t *request, buffer_t *out) {
-    const char key = (char) (request->has_after ? request->after.data[0] + 1 : 'a');
+    char key = (char) (request->has_after ? request->after.data[0] + 1 : 'a');
+    if (request->method == METHOD_RANGE) { /* its start is a key, or the successor of one */
+        if (request->end.data[0] != 'z')
+            return refuse(request, out, "KEY_NOT_FOUND");
+        key = (char) (request->key.data[0] + request->key.size - 1);
+    }
     if (request->view && request->limit == 1) {
         node.closed = (unsigned) request->view;
         return refuse(request, out, "COMPACTED");
@@ -46,6 +52,7 @@ static gateway_action_t list_answer(const request_t *request, buffer_t *out) {
     if (key == 'c' && node.refusal)
         return refuse(request, out, node.refusal);
     nanosleep(&(struct timespec){.tv_nsec = node.page_ms * 1000000L}, NULL);
+    node.pages++;
     const uint64_t view = request->view ? request->view : ++node.views;
     const bool has_view = key != 'f' && request->has_view && !node.viewless;
     answer_begin(out, request->msgid, 3 + has_view);
@@ -93,13 +100,13 @@ static gateway_action_t history_answer(const request_t *request, buffer_t *out) 
         map_uint(&event, "index", from);
     }
     answer_number(out, "first", first);
-    answer_number(out, "next", from + 10);
+    answer_number(out, "next", node.stuck ? from : from + 10);
     answer_number(out, "revision", from + 35);
     return GATEWAY_ANSWER;
 }
 
 static gateway_action_t paging_node(gateway_t *self, const request_t *request, buffer_t *out) {
-    if (request->method == METHOD_LIST)
+    if (request->method == METHOD_LIST || request->method == METHOD_RANGE)
         return list_answer(request, out);
     if (request->method == METHOD_LOCK_LIST)
         return locks_answer(request, out);
@@ -281,6 +288,38 @@ static void a_future_gives_each_page(void **state) {
     drax_future_destroy(&future);
 }
 
+static void a_poll_does_not_take_the_last_page_for_the_list(void **state) {
+    fixture_t *f = *state;
+    const drax_result_t *result;
+    drax_future_t *future = list_start(f);
+    while (node.pages < strlen(KEYS))
+        (void) drax_poll(f->drax, 10);
+    assert_int_equal(drax_exists(f->drax, DRAX_TEXT("k"), NULL, NULL), 0); /* comes after it */
+    assert_int_equal(drax_future_poll(future, &result), DRAX_FUTURE_PAGE);
+    assert_null(result);
+    drax_future_destroy(&future);
+}
+
+static void a_range_with_reverse_false_goes_forwards(void **state) {
+    fixture_t *f = *state;
+    drax_request_t *request = drax_request_new("range", DRAX_READ);
+    drax_request_key_add(request, DRAX_TEXT("a"));
+    drax_request_key_add(request, DRAX_TEXT("z"));
+    drax_request_map_add(request, 1);
+    drax_request_text_add(request, "reverse");
+    drax_request_bool_add(request, false);
+    assert_int_equal(drax_request_call(f->drax, request, f->options, &f->result), 0);
+    keys_expect(f, KEYS);
+    drax_request_destroy(&request);
+}
+
+static void a_history_that_does_not_advance_is_an_error(void **state) {
+    fixture_t *f = *state;
+    node.stuck = true;
+    drax_options_timeout_set(f->options, 10000);
+    assert_int_equal(drax_history(f->drax, DRAX_TEXT("k"), f->options, NULL), DRAX_ERR_PROTOCOL);
+}
+
 static void only_the_timeout_of_a_call_covers_all_pages(void **state) {
     fixture_t *f = *state;
     node.page_ms = 250;
@@ -336,6 +375,9 @@ int main(void) {
         TEST(a_cancellation_closes_the_view),
         TEST(a_callback_gets_all_pages_but_the_last),
         TEST(a_future_gives_each_page),
+        TEST(a_poll_does_not_take_the_last_page_for_the_list),
+        TEST(a_range_with_reverse_false_goes_forwards),
+        TEST(a_history_that_does_not_advance_is_an_error),
         TEST(only_the_timeout_of_a_call_covers_all_pages),
         TEST(a_lock_that_changes_hands_is_listed_once),
         TEST(a_history_has_no_gap_and_ends_at_its_first_revision),
