@@ -56,11 +56,6 @@
  * default, because each conflict means that another client made progress. */
 #define CLIENT_CONFLICTS_MS 60000u
 
-/* How often a list starts again because its node has lost the view. Lists that take each other's
- * views must not start together, so the pause is random, and its maximum grows by PAUSE each time. */
-#define CLIENT_LIST_RESTARTS 20u
-#define CLIENT_LIST_PAUSE_MS 5u
-
 /* See failover.h. A step is this part of a call's time, and no longer than STEP_MS. A node that
  * only has watches, or locks that wait, is probed every QUIET_MS. */
 #define CLIENT_FAILOVER_STEPS 8u

@@ -93,7 +93,7 @@ class Pages(OpenCase):
             self.assert_from(before, read())
             self.assertGreater(self.marked, before)
 
-    def test_a_list_starts_again_at_another_node(self) -> None:
+    def test_a_list_starts_again_after_a_restart_of_its_node(self) -> None:
         def take_over(request: bytes) -> bytes:
             if self.marked == before:
                 self.node.close()

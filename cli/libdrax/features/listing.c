@@ -221,9 +221,9 @@ static bool page_failed(drax_t *client, call_t *call) {
         return pages_join(call, false); /* without a view, the rest was deleted meanwhile */
     const bool view_lost = call->error == DRAX_ERR_COMPACTED && drax_result_view(self->last) != 0;
     pages_drop(client, call);
-    if (!view_lost || self->restarts++ == CLIENT_LIST_RESTARTS)
+    if (!view_lost || self->restarts++ == LIMIT_LIST_RESTARTS)
         return false;
-    call->due_ms = clock_now_ms() + arc4random_uniform(self->restarts * CLIENT_LIST_PAUSE_MS);
+    call->due_ms = clock_now_ms() + arc4random_uniform(self->restarts * LIMIT_LIST_PAUSE_MS);
     return page_ask(call);
 }
 

@@ -170,17 +170,17 @@ static uint64_t number_at(const drax_field_t *array, size_t at, const char *name
 
 static void a_list_that_loses_its_view_starts_again(void **state) {
     fixture_t *f = *state;
-    node.losses = CLIENT_LIST_RESTARTS;
+    node.losses = LIMIT_LIST_RESTARTS;
     assert_int_equal(listed(f), 0);
     keys_expect(f, KEYS);
-    assert_int_equal(drax_result_revision(f->result), CLIENT_LIST_RESTARTS + 1);
-    assert_int_equal(drax_result_pair_index(f->result, 0), CLIENT_LIST_RESTARTS + 1);
-    assert_int_equal(node.closed, CLIENT_LIST_RESTARTS); /* in case another node has answered */
+    assert_int_equal(drax_result_revision(f->result), LIMIT_LIST_RESTARTS + 1);
+    assert_int_equal(drax_result_pair_index(f->result, 0), LIMIT_LIST_RESTARTS + 1);
+    assert_int_equal(node.closed, LIMIT_LIST_RESTARTS); /* in case another node has answered */
 }
 
 static void a_list_that_keeps_losing_its_view_ends(void **state) {
     fixture_t *f = *state;
-    node.losses = CLIENT_LIST_RESTARTS + 1;
+    node.losses = LIMIT_LIST_RESTARTS + 1;
     assert_int_equal(listed(f), DRAX_ERR_COMPACTED);
     assert_null(f->result);
 }

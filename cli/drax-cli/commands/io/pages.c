@@ -3,12 +3,13 @@
  * a listing at a revision uses `range`, because `list` cannot read the past. */
 #include "cli/drax-cli/commands/io/pages.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "broker/base/minmax.h"
+#include "broker/limits.h"
 #include "cli/drax-cli/text/request_options.h"
-
-#define RESTARTS_MAX 5u
 
 /* ---- bounds ---- */
 
@@ -185,9 +186,9 @@ int pages_next(pages_t *self, const drax_result_t **page) {
 }
 
 bool pages_restart(pages_t *self, int error) {
-    if (error != DRAX_ERR_COMPACTED || self->revision || self->restarts == RESTARTS_MAX)
+    if (error != DRAX_ERR_COMPACTED || self->revision || self->restarts == LIMIT_LIST_RESTARTS)
         return false;
-    self->restarts++;
+    (void) usleep(1000 * arc4random_uniform(++self->restarts * LIMIT_LIST_PAUSE_MS));
     self->given = self->after_size = 0;
     return true;
 }
