@@ -445,7 +445,8 @@ typedef enum { DRAX_STANDBY_METRICS = 1, DRAX_STANDBY_KEY_RELOAD = 2 } drax_stan
 /* Calls the method `metrics` or `key_reload` of the node, without waiting. Returns a non-blocking
  * descriptor, which the caller must close. It yields the result of drax_node_metrics or
  * drax_node_key_reload in decimal, a space, the metrics or the detail, and a NUL. If it ends
- * earlier, the node has not answered within 5 s, so ask again. DRAX_ERR_SYSTEM. */
+ * earlier, the node has not answered within 5 s, so ask again. The call has a thread of its own,
+ * which may outlive the standby by that time. DRAX_ERR_SYSTEM, DRAX_ERR_UNKNOWN_METHOD. */
 DRAX_API int drax_node_standby_request(const drax_node_standby_t *self,
                                        drax_standby_request_t request);
 

@@ -21,7 +21,7 @@ static void asking_destroy(asking_t *self) {
     free(self);
 }
 
-/* Any other error gets no response, so that the program asks again. */
+/* A passing error gets no response, so that the program asks again. */
 static void *asking_main(void *hint) {
     asking_t *self = hint;
     drax_result_t *result;
@@ -31,8 +31,9 @@ static void *asking_main(void *hint) {
     const char *text = drax_field_bytes(drax_field_find(drax_result_map(result), "text"), &size);
     if (error)
         drax_error_detail(self->store, detail, sizeof detail);
-    if (error == 0 || error == DRAX_ERR_INVALID_ARGUMENT)
-        dprintf(self->fd, "%d %s%.*s%c", error ? DRAX_ERR_USAGE : 0, detail, (int) size,
+    if (error != DRAX_ERR_TIMEOUT && error != DRAX_ERR_UNAVAILABLE)
+        dprintf(self->fd, "%d %s%.*s%c",
+                error == DRAX_ERR_INVALID_ARGUMENT ? DRAX_ERR_USAGE : error, detail, (int) size,
                 text ? text : "", '\0');
     drax_result_destroy(&result);
     asking_destroy(self);
@@ -40,6 +41,8 @@ static void *asking_main(void *hint) {
 }
 
 int drax_node_standby_request(const drax_node_standby_t *standby, drax_standby_request_t request) {
+    if (request != DRAX_STANDBY_METRICS && request != DRAX_STANDBY_KEY_RELOAD)
+        return DRAX_ERR_UNKNOWN_METHOD;
     const method_t method = request == DRAX_STANDBY_METRICS ? METHOD_METRICS : METHOD_KEY_RELOAD;
     int pair[2] = {-1, -1};
     pthread_t thread;

@@ -34,22 +34,34 @@ static slice_t text_of(const drax_field_t *status, const char *name) {
     return (slice_t){(const uint8_t *) (text ? text : ""), size};
 }
 
-/* A shared node may run in a process of 0.10.0, whose status has only `ready` and `standing`. */
+/* A shared node may run in a process of 0.10.0, whose status lacks most of the verdicts. */
+static bool old_status_read(const drax_field_t *status, size_t voters) {
+    const drax_field_t *client_of = drax_field_find(status, "client_of");
+    const drax_field_t *members = drax_field_find(client_of ? client_of : status, "members");
+    size_t found = 0;
+    for (size_t i = 0; i < drax_field_count(members); i++)
+        found += !slice_compare(text_of(drax_field_at(members, i), "role"), slice_of_text("voter"));
+    return flag_of(status, "ready") && found >= voters;
+}
+
 bool node_status_read(const drax_field_t *status, size_t voters, char *out, size_t size) {
-    const bool explains = drax_field_find(status, "explanation") != nullptr;
-    const slice_t text = text_of(status, explains ? "explanation" : "standing");
+    const bool is_old = !drax_field_find(status, "explanation");
+    const slice_t text = text_of(status, is_old ? "standing" : "explanation");
     snprintf(out, size, "%.*s", (int) text.size, (const char *) text.data);
-    return flag_of(status, voters || !explains ? "ready" : "serves") &&
+    if (is_old)
+        return old_status_read(status, voters);
+    return flag_of(status, voters ? "ready" : "serves") &&
            drax_field_uint(drax_field_find(status, "committed_voters")) >= voters;
 }
 
 /* With too few voters, the data may be that of a directory in the image, and a deploy must not
  * replace the real fleet with it. */
 static node_look_t data_look(const drax_field_t *status) {
-    if (flag_of(status, "has_data"))
-        return flag_of(status, "too_few_voters") ? LOOK_UNKNOWN : LOOK_HAS_DATA;
-    const bool starting = standing_parse(text_of(status, "standing")) == STANDING_STARTING;
-    return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
+    const standing_t standing = standing_parse(text_of(status, "standing"));
+    if (!flag_of(status, "has_data"))
+        return standing == STANDING_STARTING ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
+    const bool too_few = flag_of(status, "too_few_voters") || standing == STANDING_PAUSED;
+    return too_few ? LOOK_UNKNOWN : LOOK_HAS_DATA;
 }
 
 /* The short timeout does not depend on that of `store`. */

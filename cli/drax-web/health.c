@@ -58,7 +58,8 @@ static check_t running_check(const stats_t *stats, actor_t actor) {
 
 /* The gateway says why the node is not ready. The check borrows `awaited`. */
 static check_t standing_check(const stats_t *stats, char awaited[static STATS_SENTENCE_BYTES]) {
-    if (stats_text_get(stats->gateway.awaited, STATS_SENTENCE_BYTES, awaited)[0])
+    if (alive(stats, ACTOR_GATEWAY) &&
+        stats_text_get(stats->gateway.awaited, STATS_SENTENCE_BYTES, awaited)[0])
         return (check_t){actor_name(ACTOR_GATEWAY), false, awaited};
     return running_check(stats, ACTOR_GATEWAY);
 }

@@ -317,7 +317,7 @@ static void bootstrap(formation_t *self, config_t nodes) {
 /* Why this node takes no part in a bootstrap, or NULL if it does. */
 static const char *bootstrap_obstacle(const formation_t *self) {
     if (self->settings->existing)
-        return "its data directory is empty, and --existing says that the cluster exists already";
+        return "its data directory is empty, and --existing says that the cluster exists";
     if (self->name->met_cluster)
         return "it has met one, which may still have the data. If that cluster is gone for good, "
                "start this node with an empty data directory";
@@ -662,7 +662,7 @@ int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *setti
         settings_peers(settings, self->list);
     if (!self->list[0])
         log_once(self, "waiting: the data directory is empty, and --existing says that the cluster "
-                       "exists already. Mount its disk, restore a snapshot, or set --peer");
+                       "exists. Mount its disk, restore a snapshot, or set --peer");
     return 0;
 }
 
