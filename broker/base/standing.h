@@ -50,11 +50,6 @@ typedef struct standing_facts {
 
 standing_t standing_of(const standing_facts_t *facts);
 
-/* Whether their quorum is smaller than that of the odd number of voters that a fleet wants. */
-static inline bool voters_are_short(size_t voters, size_t wanted) {
-    return wanted && voters + 1 < wanted;
-}
-
 /* Whether a rolling update may stop the next node. For a client instance, `has_leader` also says
  * that the members have had the data. */
 static inline bool standing_is_ready(standing_t self, bool has_leader) {

@@ -120,7 +120,7 @@ config_t *config_copy(const config_t *self);                      /* on the heap
 const member_t *config_member(const config_t *self, uint64_t id); /* NULL when not in it */
 size_t config_voters(const config_t *self);
 static inline bool config_is_short(const config_t *self, size_t wanted) {
-    return voters_are_short(config_voters(self), wanted);
+    return wanted && config_voters(self) + 1 < wanted;
 }
 /* Whether member `id` must pause, because the voters are too few. The log of a node that catches up
  * can show any old membership, so one that does not list the node tells nothing. */

@@ -297,10 +297,10 @@ class Engine:
             options = {"timeout_ms": milliseconds(_EXPLAIN_S, "timeout")}
             handle = Handle(_native.FUTURE, self.client)
             with contextlib.suppress(Error), Future(self, handle) as status:
-                if status.call("status", lib.DRAX_READ, [], options) is None:
-                    yield from self._outcome(status, _EXPLAIN_S)
-                if obstacle := status.lend(self._node.obstacle):
-                    error.args = (f"{error}; {obstacle}",)
+                found = status.call("status", lib.DRAX_READ, [], options)
+                found = found or (yield from self._outcome(status, _EXPLAIN_S))
+                if not found.get("serves", True):  # a node of 0.10.0 does not say
+                    error.args = (f"{error}; {found['explanation']}",)
         return error
 
     def get_direct(
@@ -397,10 +397,6 @@ class Future:
             return (yield from self._engine.answer(self.handle, self.poll, timeout))
         except (Timeout, Unavailable) as error:
             raise (yield from self._engine.explained(error))
-
-    def lend(self, read: Callable[[Any], T]) -> T:
-        """Returns `read` of the field that is the result, which must have arrived."""
-        return self.handle.call(lambda _: read(self._items[0].field))
 
     def _read(self, code: int) -> Result | None:
         if code == _PENDING:

@@ -146,11 +146,6 @@ def _options(home: Path, settings: dict[str, object], log: _Log) -> Iterator[Any
         yield out[0]
 
 
-def _obstacle(node: Handle, is_ready: Any, status: Any) -> str:
-    text = detail_new()
-    return "" if node.call(is_ready, status, text, len(text)) else text_of(text)
-
-
 def _stop(kind: str, process: int, log: _Log, node: Any) -> None:
     """Stops the node or standby at `node[0]`, whose functions begin with `kind`, and closes `log`.
 
@@ -224,10 +219,6 @@ class EmbeddedNode:
         text = detail_new()
         self._node.call(self._lib.drax_node_explain, text, len(text))
         return text_of(text)
-
-    def obstacle(self, status: Any) -> str:
-        """What the node waits for according to the field `status`, or "" if it is ready."""
-        return _obstacle(self._node, self._lib.drax_node_status_ready, status)
 
     def metrics(self) -> str:
         out = ffi.new(_TEXT)
@@ -328,9 +319,6 @@ class SharedNode:
     def explain(self) -> str:
         ready, text = self._ask(0)
         return text if ready else self.with_process(text)
-
-    def obstacle(self, status: Any) -> str:
-        return _obstacle(self.enter(), self._lib.drax_node_standby_status_ready, status)
 
     def close(self) -> None:
         self._closed = True

@@ -119,9 +119,9 @@ static void client_examine(const json_t *status, doctor_t *doctor) {
                     "the node is a client instance, and no member with a leader answers. If the "
                     "cluster was restored, start this node with an empty data directory");
     else if (json_is_false(json_at(status, "ready")))
-        doctor_find(doctor, "client", status,
-                    "the node is a client instance, and is not ready until the members have copied "
-                    "the data");
+        doctor_find(
+            doctor, "client", status, "%s",
+            json_text_at(status, json_at(status, "explanation") ? "explanation" : "standing"));
 }
 
 static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
