@@ -63,7 +63,7 @@ void gateway_stay_turn(gateway_stay_t *self, bool drained) {
         self->logged = true;
         log_warning(node->options.log,
                     "the stop waits up to %g s (stop-wait) for a new instance, because the quorum "
-                    "needs this node",
+                    "may need this node",
                     (double) wait_ms / 1000);
     }
 }

@@ -351,6 +351,8 @@ void raft_client_end(raft_actor_t *self);
 void raft_client_send(raft_actor_t *self);
 /* Whether this node has no use for connections to its former peers. There is a core. */
 bool raft_client_rests(const raft_actor_t *self);
+/* Whether it has heard of its removal, although its log may still list it. There is a core. */
+bool raft_client_was_removed(const raft_actor_t *self);
 
 /* post.c */
 uint64_t raft_actor_random(raft_actor_t *self);

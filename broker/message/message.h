@@ -119,6 +119,7 @@ void config_assign(config_t *self, const config_t *from);
 config_t *config_copy(const config_t *self);                      /* on the heap; NULL: no memory */
 const member_t *config_member(const config_t *self, uint64_t id); /* NULL when not in it */
 size_t config_voters(const config_t *self);
+/* Whether their quorum is smaller than that of the odd number of voters that a fleet wants. */
 static inline bool config_is_short(const config_t *self, size_t wanted) {
     return wanted && config_voters(self) + 1 < wanted;
 }

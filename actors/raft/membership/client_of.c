@@ -18,6 +18,12 @@ bool raft_client_rests(const raft_actor_t *self) {
            !config_member(&client->members, self->node) && !raft_leader(self->core);
 }
 
+/* Only a later membership than its own tells, because it may have joined again since. */
+bool raft_client_was_removed(const raft_actor_t *self) {
+    const config_t *heard = &self->client.members;
+    return heard->index > raft_config(self->core)->index && !config_member(heard, self->node);
+}
+
 void raft_client_send(raft_actor_t *self) {
     message_t out = {.kind = MESSAGE_CLIENT_OF, .client_of = self->client.of};
     self->client_due = message_config_set(&out, &self->client.members) != 0;

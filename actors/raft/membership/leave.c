@@ -54,12 +54,11 @@ static bool is_voter_without_log(const raft_actor_t *self) {
     return !raft_config(self->core)->count && own && own->role == MEMBER_VOTER;
 }
 
-/* A node counts as a member until its removal is committed, because that can still be undone. The
- * log of a client instance that was a member may still list it. */
+/* A node counts as a member until its removal is committed, because that can still be undone. */
 static bool is_member(const raft_actor_t *self) {
     if (!self->core)
         return self->phase == RAFT_WAITING; /* for example, it has just installed a snapshot */
-    return self->problem != RAFT_PROBLEM_REMOVED && !raft_client_rests(self) &&
+    return self->problem != RAFT_PROBLEM_REMOVED && !raft_client_was_removed(self) &&
            (config_member(raft_config(self->core), self->node) ||
             config_member(raft_config_committed(self->core), self->node) ||
             is_voter_without_log(self));

@@ -464,11 +464,13 @@ static void a_former_voter_that_is_a_client_instance_goes_at_once(void **state) 
     log_open_with(f, "5v6v7v");
     peers[6].dead = peers[7].dead = true;
     stay_comes(f, false);
+    const message_client_of_t of = {.cluster = CLUSTER};
+    config_t members = {.count = 1, .members = {{.id = 9, MEMBER_VOTER}}};
+    raft_client_set(f->raft, &of, &members); /* older than its own log */
     time_pass(f, 100);
     assert_false(status_taken(f).released);
-    f->raft->options.members_max = 1;
-    const config_t members = {.index = 99, .count = 1, .members = {{.id = 9, MEMBER_VOTER}}};
-    raft_client_set(f->raft, &(message_client_of_t){.cluster = CLUSTER, .member = "9:1"}, &members);
+    members.index = 99;
+    raft_client_set(f->raft, &of, &members);
     time_pass(f, 100);
     assert_true(status_taken(f).released);
 }
