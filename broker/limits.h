@@ -176,9 +176,4 @@
 #define LIMIT_ACTOR_BYTES (1u << 30)   /* memory of one actor's process; with more it ends */
 #define LIMIT_STORAGE_BYTES (3u << 29) /* of storage's, which has some for each key */
 
-/* How often a list starts again because its node has lost the view. Lists that take each other's
- * views must not start together, so the pause is random, and its maximum grows by PAUSE each time. */
-#define LIMIT_LIST_RESTARTS 20u
-#define LIMIT_LIST_PAUSE_MS 5u
-
 #endif

@@ -11,8 +11,8 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array availability base64 clock decimal etcd_signature grpc minmax outfile"
-                   " protobuf root_role slice standing utf8 varint web_user",
+    "broker/base": "array availability base64 clock decimal etcd_signature grpc list_restart"
+                   " minmax outfile protobuf root_role slice standing utf8 varint web_user",
     "broker": "address curve direct_hook error layout limits location log lookup memory parent_only thread",
     "broker/text": "etcd_terms flag nearest text zpl",
     "broker/x509": "chain",

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/list_restart.h"
 #include "broker/pack/map.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/fallback/encoded.h"
@@ -221,9 +222,9 @@ static bool page_failed(drax_t *client, call_t *call) {
         return pages_join(call, false); /* without a view, the rest was deleted meanwhile */
     const bool view_lost = call->error == DRAX_ERR_COMPACTED && drax_result_view(self->last) != 0;
     pages_drop(client, call);
-    if (!view_lost || self->restarts++ == LIMIT_LIST_RESTARTS)
+    if (!view_lost || self->restarts++ == LIST_RESTARTS_MAX)
         return false;
-    call->due_ms = clock_now_ms() + arc4random_uniform(self->restarts * LIMIT_LIST_PAUSE_MS);
+    call->due_ms = clock_now_ms() + list_restart_pause_ms(self->restarts);
     return page_ask(call);
 }
 

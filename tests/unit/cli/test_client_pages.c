@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "broker/base/list_restart.h"
 #include "broker/pack/map.h"
-#include "cli/libdrax/limits.h"
 #include "tests/unit/cli/client_helper.h"
 
 #define PATIENCE_MS 60000
@@ -170,17 +170,17 @@ static uint64_t number_at(const drax_field_t *array, size_t at, const char *name
 
 static void a_list_that_loses_its_view_starts_again(void **state) {
     fixture_t *f = *state;
-    node.losses = LIMIT_LIST_RESTARTS;
+    node.losses = LIST_RESTARTS_MAX;
     assert_int_equal(listed(f), 0);
     keys_expect(f, KEYS);
-    assert_int_equal(drax_result_revision(f->result), LIMIT_LIST_RESTARTS + 1);
-    assert_int_equal(drax_result_pair_index(f->result, 0), LIMIT_LIST_RESTARTS + 1);
-    assert_int_equal(node.closed, LIMIT_LIST_RESTARTS); /* in case another node has answered */
+    assert_int_equal(drax_result_revision(f->result), LIST_RESTARTS_MAX + 1);
+    assert_int_equal(drax_result_pair_index(f->result, 0), LIST_RESTARTS_MAX + 1);
+    assert_int_equal(node.closed, LIST_RESTARTS_MAX); /* in case another node has answered */
 }
 
 static void a_list_that_keeps_losing_its_view_ends(void **state) {
     fixture_t *f = *state;
-    node.losses = LIMIT_LIST_RESTARTS + 1;
+    node.losses = LIST_RESTARTS_MAX + 1;
     assert_int_equal(listed(f), DRAX_ERR_COMPACTED);
     assert_null(f->result);
 }

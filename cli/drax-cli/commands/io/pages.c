@@ -3,12 +3,11 @@
  * a listing at a revision uses `range`, because `list` cannot read the past. */
 #include "cli/drax-cli/commands/io/pages.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/list_restart.h"
 #include "broker/base/minmax.h"
-#include "broker/limits.h"
 #include "cli/drax-cli/text/request_options.h"
 
 /* ---- bounds ---- */
@@ -186,9 +185,9 @@ int pages_next(pages_t *self, const drax_result_t **page) {
 }
 
 bool pages_restart(pages_t *self, int error) {
-    if (error != DRAX_ERR_COMPACTED || self->revision || self->restarts == LIMIT_LIST_RESTARTS)
+    if (error != DRAX_ERR_COMPACTED || self->revision || self->restarts == LIST_RESTARTS_MAX)
         return false;
-    (void) usleep(1000 * arc4random_uniform(++self->restarts * LIMIT_LIST_PAUSE_MS));
+    (void) usleep(1000 * list_restart_pause_ms(++self->restarts));
     self->given = self->after_size = 0;
     return true;
 }
