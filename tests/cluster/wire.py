@@ -78,7 +78,7 @@ class Client:
         if envelope is None:
             envelope = () if kind == zmq.REQ else (b"",)
         self.envelope = list(envelope)
-        self.socket = socket_open(addr, kind, identity, **options)
+        self.socket = socket_open(addr, kind, identity, **{"SNDTIMEO": 60000, **options})
         self.msgids = itertools.count(1)
         self.answers = {}
 
@@ -119,7 +119,10 @@ class Client:
         return response_unpack(self.raw_receive(timeout))
 
     def raw_send(self, payload):
-        self.socket.send_multipart(self.envelope + [payload])
+        try:
+            self.socket.send_multipart(self.envelope + [payload])
+        except zmq.Again:  # after a refused handshake, the socket has no peer
+            raise NoAnswer(f"{self.addr}: no connection") from None
 
     def raw_receive(self, timeout=CALL_TIMEOUT_S):
         """The next payload, after a check that the envelope came back unchanged."""
