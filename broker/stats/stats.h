@@ -113,7 +113,7 @@ typedef struct stats_raft {
     stats_peer_t peers[LIMIT_MEMBERS];
     metric_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
     metric_t change_count;
-    stats_change_t changes[STATS_CHANGES + 1]; /* a ring; nobody reads the slot that is next */
+    stats_change_t changes[STATS_CHANGES + 1];     /* a ring; nobody reads the slot that is next */
     stats_letter_t obstacle[STATS_SENTENCE_BYTES]; /* why the node has not joined yet */
 } stats_raft_t;
 

@@ -13,6 +13,7 @@ import tempfile
 import time
 from typing import Any
 
+from selenium import webdriver
 from selenium.webdriver.common.keys import Keys
 
 from browser import browser_open

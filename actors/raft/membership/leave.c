@@ -1,7 +1,7 @@
 /* leave.c: how long a stopping member of a fleet stays. Its stop has two waits:
  *
  *  1. The gateway sends STAY, and waits for `released` (actors/gateway/stay.h). That comes when the
- *     quorum does not need this node. Without a leader, nobody can tell, because an outage may pass.
+ *     quorum does not need this node. The lack of a leader does not end it, since that may pass.
  *  2. Then this actor is stopped. It waits up to RAFT_LEAVE_MS for its removal, if there is a
  *     spare, or if the membership has changed since its last call.
  *

@@ -1,6 +1,5 @@
 """Reads and writes, as steps (_steps.py). Each function is a method of both kinds of clients."""
 
-import contextlib
 import os
 from collections.abc import Iterable
 from typing import Any, SupportsIndex
