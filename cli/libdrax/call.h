@@ -52,6 +52,10 @@ typedef struct call call_t;
  * its next request, with call_continue. It may put another function in its place. */
 typedef bool call_continues_fn(drax_t *client, call_t *call);
 
+struct call_spec;
+/* Sends a request to one node, and discards its outcome. */
+typedef void listing_send_fn(drax_t *client, const struct call_spec *spec, connection_t *to);
+
 /* The progress of a call that reads all pages; see listing.h. */
 typedef struct listing {
     const struct paging *paging;
@@ -63,6 +67,7 @@ typedef struct listing {
     unsigned restarts;
     drax_page_fn *take; /* NULL: the pages are joined */
     void *arg;
+    listing_send_fn *send; /* for closing the view */
 } listing_t;
 
 /* What to ask; everything is borrowed. */

@@ -242,8 +242,3 @@ void drax_error_detail(drax_t *self, char *out, size_t size) {
     snprintf(out, size, "%s", detail_get(self));
     client_exit(self);
 }
-
-uint64_t client_deadline(uint64_t timeout_ms) {
-    const uint64_t century_ms = 100ull * 365 * 86400 * 1000;
-    return clock_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
-}

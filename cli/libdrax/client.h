@@ -30,6 +30,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "broker/base/clock.h"
 #include "broker/direct_hook.h"
 #include "cli/libdrax/async/callbacks.h"
 #include "cli/libdrax/async/future.h"
@@ -209,7 +210,10 @@ int client_threads_start(drax_t *self, size_t count);
 int client_fail(drax_t *self, int error);
 
 /* A deadline that cannot overflow: a century is as good as forever. */
-uint64_t client_deadline(uint64_t timeout_ms);
+static inline uint64_t client_deadline(uint64_t timeout_ms) {
+    const uint64_t century_ms = 100ULL * 365 * 86400 * 1000;
+    return clock_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
+}
 
 /* ---- detail.c ---- */
 

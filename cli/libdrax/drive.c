@@ -534,6 +534,15 @@ static void pending_unlink(drax_t *self, call_t *call) {
     list_remove(&self->pending, call);
 }
 
+static void unawaited_send(drax_t *self, const call_spec_t *spec, connection_t *to) {
+    call_t *call;
+    if (client_call_submit(self, spec, client_deadline(self->timeout_ms), &call) != 0)
+        return;
+    call->pinned = to;
+    call->settled = client_call_discard;
+    client_nudge(self);
+}
+
 /* Puts a call among the pending; its msgid gives it a slot that no other call has. */
 int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_ms, call_t **out) {
     bool counted = is_counted(spec);
@@ -550,7 +559,7 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
     if (error != 0)
         return error;
     if (spec->options && spec->options->all_pages &&
-        !listing_begin(*out, spec->options, self->timeout_ms)) {
+        !listing_begin(*out, spec->options, self->timeout_ms, unawaited_send)) {
         call_destroy(out);
         return DRAX_ERR_NO_MEMORY;
     }

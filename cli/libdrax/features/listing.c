@@ -144,13 +144,8 @@ static void view_close(drax_t *client, const call_t *call) {
                               .kind = CALL_READ,
                               .param_count = original.param_count + 1,
                               .packed = {params.data, params.size}};
-    call_t *closing;
-    if (!params.failed &&
-        client_call_submit(client, &spec, client_deadline(client->timeout_ms), &closing) == 0) {
-        closing->pinned = call->listing.viewer;
-        closing->settled = client_call_discard;
-        client_nudge(client);
-    }
+    if (!params.failed)
+        call->listing.send(client, &spec, call->listing.viewer);
     buffer_free(&params);
 }
 
@@ -246,7 +241,8 @@ static bool page_answered(drax_t *client, call_t *call) {
     return false;
 }
 
-bool listing_begin(call_t *call, const drax_options_t *options, uint64_t timeout_ms) {
+bool listing_begin(call_t *call, const drax_options_t *options, uint64_t timeout_ms,
+                   listing_send_fn *send) {
     const encoded_t original = encoded_read(&call->request);
     const struct paging *paging = pagings, *end = pagings + sizeof pagings / sizeof *pagings;
     while (paging < end && !encoded_is(original.method, paging->method))
@@ -257,7 +253,8 @@ bool listing_begin(call_t *call, const drax_options_t *options, uint64_t timeout
                                 .page_ms = options->timeout_ms ? 0 : timeout_ms,
                                 .limit = encoded_number(encoded_option(&original, "limit")),
                                 .take = paging->merge ? NULL : options->page_take,
-                                .arg = options->page_arg};
+                                .arg = options->page_arg,
+                                .send = send};
     call->continues = page_answered;
     call->original = call->request;
     call->request = (buffer_t){};

@@ -15,6 +15,7 @@
 
 /* Makes a new call read all pages, if its method has any. Unless `options` have a timeout, each
  * page gets `timeout_ms`. Returns false if memory has run out. */
-bool listing_begin(call_t *call, const drax_options_t *options, uint64_t timeout_ms);
+bool listing_begin(call_t *call, const drax_options_t *options, uint64_t timeout_ms,
+                   listing_send_fn *send);
 
 #endif
