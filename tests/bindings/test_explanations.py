@@ -45,6 +45,7 @@ class Explanations(DraxTestCase):
     def draxd_check(self, node: Node, pattern: str) -> str:
         node.start(wait=False).log_wait("serving http")
         logged = re.compile(f"waiting for readiness: ({pattern}): commit=")
+        assert node.process
         found = logged.search(node.process.line_wait(logged.search, PATIENCE_S))
         assert found
         reason = found[1]

@@ -102,7 +102,7 @@ class Calls(unittest.TestCase):
                 index = db.put("k", b"\xff", ttl=3600)
                 found = db.pair("k")
                 self.assertEqual((found.value, found.index), (b"\xff", index))
-                self.assertGreater(found.ttl, 3000)
+                self.assertGreater(found.ttl or 0, 3000)
                 self.assertRaises(drax.Error, db.put, "k" * 5000, "v")
         self.assertEqual(db._engine.client._uses, set())
 
