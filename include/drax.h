@@ -242,9 +242,9 @@ DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
  */
 DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_t key_size);
 
-/* Any call whose result comes in pages: true makes one call read all of them, up to the option
- * limit. The result is that of the first page, with the items of all. The client's timeout applies
- * to each page, and the option timeout to all together.
+/* For any call whose result comes in pages: true makes one call read all pages, or as many as the
+ * option `limit` allows. The result has the fields of the first page, and the items of all pages.
+ * The client's timeout applies to each page. The option `timeout` applies to the whole call.
  *
  * A list or range is from one revision, unless the node's disk is full or has failed. If the node
  * loses that revision, for example in a failover, the call starts again up to 20 times, and then
@@ -1271,10 +1271,11 @@ DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t
 
 /* Does drax_future_new, drax_future_request and drax_future_wait. `params` is an array, and
  * `options` is as for drax_options_items_set. Destroy *out whatever the outcome. It is NULL if the
- * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY. With all_pages, this
- * and drax_future_wait return DRAX_FUTURE_PAGE for whatever a drax_page_fn would get. They write
- * that page, or nil, to `result`, and it is valid until the next wait. drax_future_poll only
- * reports that code, and leaves the page to drax_future_wait. */
+ * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY.
+ *
+ * With all_pages, this call and drax_future_wait return DRAX_FUTURE_PAGE for each page but the
+ * last. They write the page to `result`, where it is valid until the next wait. Nil in place of a
+ * page means that the list starts again. drax_future_poll returns that code too, without a page. */
 DRAX_API int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
                               const drax_item_t *params, const drax_item_t *options,
                               uint64_t wait_ms, drax_future_t **out, drax_item_t *result,

@@ -355,7 +355,8 @@ DRAX_API int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *de
  * NULL; a NULL *self is allowed. Takes up to 5 s, or as long as the disk needs for what it was
  * given. Ends every wait for the node with DRAX_ERR_CLOSED. Clients from drax_node_store may be
  * left: their calls end at once, see drax_new_in. With "voters", it can take 3 s more, and a voter
- * that the quorum needs first waits to be replaced, for up to "stop-wait". */
+ * that the quorum needs first waits to be replaced, for up to "stop-wait". Without a leader, every
+ * member waits. */
 DRAX_API void drax_node_stop(drax_node_t **self);
 
 /* Begins that stop, unless it has begun, and waits up to `timeout_ms`. Returns true once
